@@ -264,8 +264,7 @@ func (s *peerServer) refuseOverloaded() *web.Response {
 }
 
 // serveAfterPurges calls h for a peer's request, unless the peer knows of purges that are not applied
-// here yet: then it refuses. The response of h gets a field that says so, without which an edge of release 1.1
-// discards it.
+// here yet: then it refuses.
 func (s *peerServer) serveAfterPurges(ctx context.Context, req *web.Request, h func(context.Context, *web.Request) (*web.Response, error)) (*web.Response, error) {
 	said := req.Header.Get(request.PurgesField)
 	if said == "" {
@@ -276,11 +275,7 @@ func (s *peerServer) serveAfterPurges(ctx context.Context, req *web.Request, h f
 		s.reply.metrics.peers.WithLabelValues(refused.String()).Inc()
 		return web.NewResponse(http.StatusServiceUnavailable, nil, request.NodeField, s.node, request.RefusedField, peers.ReasonPurges), nil
 	}
-	resp, err := h(ctx, req)
-	if err == nil {
-		resp.Header.Add(request.PurgesField, said)
-	}
-	return resp, err
+	return h(ctx, req)
 }
 
 // serveLedger handles a peer's purges.

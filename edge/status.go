@@ -85,7 +85,7 @@ func (e *Edge) AnnouncedRemovals() directory.Removed {
 // IdentifyOrigins has [Edge.TakesReports] tell the truth also before the first viewer has come. It takes a second at most.
 func (e *Edge) IdentifyOrigins(ctx context.Context) { e.router.defaultRoute.origins.Identify(ctx) }
 
-// TakesReports reports whether an origin of the default route has announced that it takes the reports of its edges.
+// TakesReports reports whether an origin of the default route is weir, and so takes the reports of its edges.
 func (e *Edge) TakesReports(origin string) bool {
 	return e.router.defaultRoute.origins.TakesReports(origin)
 }

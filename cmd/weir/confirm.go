@@ -40,16 +40,16 @@ func agrees(e env, what string) bool {
 // that, it asks, and repeats the change.
 func confirming[A any](e env, client *api.Client, yes bool, change func(*api.Client) (A, error)) (A, error) {
 	a, err := change(client.Confirming(yes))
-	if !slices.Contains([]string{api.ReasonDeletesMedia, api.ReasonCostsMore, api.ReasonShutsOutSeveral}, reasonOf(err)) {
+	var what string
+	switch reasonOf(err) {
+	case api.ReasonDeletesMedia:
+		what = api.LossOf(err).Warning()
+	case api.ReasonCostsMore:
+		what = string(api.CostOf(err))
+	case api.ReasonShutsOutSeveral:
+		what = string(api.LockoutOf(err))
+	default:
 		return a, err
-	}
-	what := err.Error() // a node of 1.1 sends only the text
-	if loss := api.LossOf(err); loss != "" {
-		what = loss.Warning()
-	} else if cost := api.CostOf(err); cost != "" {
-		what = string(cost)
-	} else if lockout := api.LockoutOf(err); lockout != "" {
-		what = string(lockout)
 	}
 	if !agrees(e, what) {
 		return a, err

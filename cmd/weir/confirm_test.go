@@ -49,7 +49,7 @@ func TestATerminalIsAskedBeforeMediaAreDeleted(t *testing.T) {
 		requests := 0
 		_, err := confirming(typing(t, answer), client, false, func(*api.Client) (int, error) {
 			requests++
-			return 0, &api.Error{Reason: api.ReasonDeletesMedia, Text: api.Loss("an hour").Error()}
+			return 0, &api.Error{Reason: api.ReasonDeletesMedia, Loss: "an hour"}
 		})
 		if (requests == 2) != goesOn || err == nil {
 			t.Errorf("after %q it makes %d requests: %v", answer, requests, err)

@@ -22,10 +22,7 @@ func (c *doctorCmd) judgeService(ctx context.Context, e env) error {
 	if len(c.Config) > 0 || c.NoConfig {
 		return usageError{errors.New("--config and --no-config are about this machine, and --channel asks the running service: run weir doctor once for each")}
 	}
-	query := url.Values{"channel": {c.Channel}, "viewers": {c.Viewers}, "bitrate": {c.Bitrate}, "mpegts": {c.MPEGTS}}
-	if c.Ramp != "" { // a node of 1.1 refuses the parameter
-		query.Set("ramp", c.Ramp)
-	}
+	query := url.Values{"channel": {c.Channel}, "viewers": {c.Viewers}, "bitrate": {c.Bitrate}, "mpegts": {c.MPEGTS}, "ramp": {c.Ramp}}
 	if _, err := headroom.ParseQuestion(query); err != nil {
 		return usageError{fmt.Errorf("--%v", err)} // the flags have the names of the parameters
 	}

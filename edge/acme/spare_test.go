@@ -99,7 +99,7 @@ func TestOnlyLastingEdgesReceiveTheKey(t *testing.T) {
 		f(0, 1)
 		f(depositEvery, 2)
 		_, c := m.ownCertificate()
-		must(other.to.respond(&request{CA: someCA, Certificates: map[string][]byte{someAddress: c.text}})) // as edges of 1.1 send it
+		must(other.to.respond(&request{CA: someCA, Certificates: map[string][]byte{someAddress: c.text}}))
 		if n, _ := other.to.countSpares(); n != 0 {
 			t.Error("an autoscaled edge keeps the key")
 		}

@@ -31,7 +31,7 @@ const (
 	digestMemory = time.Hour
 )
 
-// A notice says which pages an edge has. Edges of release 1.1 send none.
+// A notice says which pages an edge has.
 type notice struct {
 	Edge   string        `json:"edge"`
 	Role   role          `json:"role,omitempty"`

@@ -37,7 +37,6 @@ type fleet struct {
 	silent   []string                    // members that never answer
 	fault    func(from, to string) fault // nil: none
 	requests map[string]int              // by the edge that is asked
-	old      map[string]bool             // edges that act as those of release 1.1
 }
 
 type fault int
@@ -114,9 +113,6 @@ func (f *fleet) start(name string) {
 		}}
 	if f.configure != nil {
 		f.configure(&o)
-	}
-	if f.old[name] {
-		o.Own = oldAudience{o.Own}
 	}
 	e.Census = New(o)
 	f.change(func() { f.edges[name] = e })
@@ -208,10 +204,9 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	}
 	var e *testEdge
 	var how fault
-	var isOld bool
 	l.f.change(func() {
 		l.f.requests[l.to]++
-		e, isOld = l.f.edges[l.to], l.f.old[l.from] || l.f.old[l.to]
+		e = l.f.edges[l.to]
 		if l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
@@ -226,11 +221,7 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	case e == nil || how == unreachable:
 		return nil, errors.New("connection refused")
 	}
-	serve := e.Serve
-	if isOld {
-		serve = asOld(e)
-	}
-	resp, err := serve(ctx, req)
+	resp, err := e.Serve(ctx, req)
 	if how == responseHangs {
 		<-ctx.Done()
 		return nil, ctx.Err()

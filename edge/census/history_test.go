@@ -1,15 +1,12 @@
 package census
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,10 +17,8 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/edge/cluster/ledger"
 	"weir/edge/history"
 	"weir/internal/storage/disk/disktest"
-	"weir/internal/transport/web"
 )
 
 func allTime() history.Query {
@@ -419,77 +414,6 @@ func TestAMeterUsesTheKeepersClock(t *testing.T) {
 			t.Errorf("%v, want the minute %d", got, want)
 		}
 	})
-}
-
-// asOld passes a request on as if one of the two edges was of release 1.1.
-func asOld(to web.Handler) web.HandlerFunc {
-	return func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		body, err := ledger.ReadLetter(req, maxRequest)
-		if err != nil {
-			return nil, err
-		}
-		text, _, err := web.Fetch(ctx, to, ledger.Letter(Path, forget(body)), maxResponse)
-		if err != nil {
-			return nil, err
-		}
-		line, form, _ := bytes.Cut(text, []byte("\n"))
-		return web.NewResponse(http.StatusOK, web.Bytes(slices.Concat(forget(line), []byte("\n"), form))), nil
-	}
-}
-
-// forget returns a message as an edge of release 1.1 would send or read it.
-func forget(message []byte) []byte {
-	var all map[string]json.RawMessage
-	if json.Unmarshal(message, &all) != nil {
-		return message
-	}
-	for _, key := range []string{"room", "now", "minutes", "tallied", "notice", "offer"} {
-		delete(all, key)
-	}
-	for _, key := range []string{"collect", "reading"} {
-		if all[key] != nil {
-			all[key] = forget(all[key])
-		}
-	}
-	message, _ = json.Marshal(all)
-	return message
-}
-
-// An oldAudience keeps no history.
-type oldAudience struct{ Audience }
-
-func (oldAudience) TakeHistory(bool) map[int64]history.Tally { return nil }
-
-// Whether the keeper is upgraded first or last, the history has all that the totals have, and nothing twice.
-func TestAnUpgradeKeepsTheHistoryWhole(t *testing.T) {
-	for _, order := range [][]string{{"e01", "e02", "e03"}, {"e03", "e02", "e01"}} {
-		inFleet(t, nil, func(f *fleet) {
-			f.old = map[string]bool{"e01": true, "e02": true, "e03": true}
-			for _, name := range order {
-				f.start(name)
-			}
-			for _, name := range order {
-				f.watch(30, 3*time.Minute+4*time.Second, staying)
-				f.stop(name)
-				f.change(func() { delete(f.old, name) })
-				f.start(name)
-			}
-			f.watch(30, 2*time.Minute, staying)
-			time.Sleep(3 * time.Minute)
-			want := f.days("e01").Days[0]
-			for _, name := range order {
-				r := f.read(name, allTime())
-				got := r.Titles.Title("news").Figures
-				if off := float64(got[history.Watched])/3.6e6/want.Hours - 1; got[history.EdgeBytes] != f.sent || off > 0.001 || off < -0.001 || got != r.Figures || !r.Undated {
-					t.Errorf("%s after %v: %v and in all %v, want %+v", name, order, got, r.Figures, want)
-				}
-				byMinute := f.read(name, history.Query{From: time.Now().Add(-time.Hour), To: time.Now(), Step: history.Minute})
-				if share := float64(byMinute.Figures[history.EdgeBytes]) / float64(f.sent); share < 0.44 || share > 0.47 { // that of upgraded edges
-					t.Errorf("%s after %v: the minutes have %.2f of the bytes", name, order, share)
-				}
-			}
-		})
-	}
 }
 
 func TestDayTotalsMigrateWholeAndOnce(t *testing.T) {

@@ -30,10 +30,8 @@ type collection struct {
 	Round  int64  `json:"round"`            // counts up
 	Got    int64  `json:"got"`              // the last round in which it got this edge's response
 	Settle bool   `json:"settle,omitempty"` // it is the keeper no more, and wants only what it has not received
-
-	// Release 1.1 omits these, and takes no tallies.
-	Room int   `json:"room,omitempty"` // bytes for the tally of each minute
-	Now  int64 `json:"now,omitempty"`  // the cluster's time, in Unix seconds
+	Room   int    `json:"room,omitempty"`   // bytes for the tally of each minute
+	Now    int64  `json:"now,omitempty"`    // the cluster's time, in Unix seconds
 }
 
 // A reading is the usage of an edge's channels since the last one.
@@ -80,10 +78,10 @@ func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	if !c.Settle {
 		s = m.own.Snapshot().WithoutRehearsals() // under the mutex, so that no reading is of an earlier snapshot than the last
 	}
-	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage, Minutes: sent.minutes, Tallied: c.Room > 0}
+	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage, Minutes: sent.minutes, Tallied: true}
 	if c.Got >= sent.round {
 		r.Usage, r.Minutes, m.last = usageBetween(m.last, s), nil, s
-		if c.Room > 0 && !c.Settle {
+		if !c.Settle {
 			m.setSkew(time.Until(time.Unix(c.Now, 0)))
 			r.Minutes, m.tallied = m.take(false).forms(c.Room), time.Now()
 		}
@@ -106,7 +104,7 @@ func (m *meter) take(stopping bool) tallies {
 	return all
 }
 
-// uncollected is take while no keeper takes tallies: it is of release 1.1, or this edge's responses are lost.
+// uncollected is take while no keeper takes tallies, as when this edge's responses are lost.
 func (m *meter) uncollected() tallies {
 	m.mu.Lock()
 	since := time.Since(m.tallied)

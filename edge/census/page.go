@@ -40,7 +40,7 @@ type content struct {
 	ref
 	Edge string `json:"edge"` // that wrote it
 	Rows []row  `json:"rows"`
-	// Tallied says that all its usage has come from edges that keep a history. Release 1.1 omits it.
+	// Tallied says that the history has all its usage. The pages that release 1.1 has stored omit it.
 	Tallied bool `json:"tallied,omitempty"`
 }
 

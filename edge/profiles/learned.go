@@ -76,7 +76,7 @@ func (s *Service) updateNeighbours(ctx context.Context) {
 		return
 	}
 	known := cmp.Or(s.learned.table.Load(), &neighbours.Table{})
-	// This is a read that names no subscriber, because an origin of 1.1 would warn of an unknown call.
+	// The neighbours come with a read, and this one names no subscriber.
 	call := &profile.Call{Op: profile.Read, Owners: []subscriber.ID{""}, Neighbours: &known.Version}
 	all := s.o.Origins()
 	var failure error

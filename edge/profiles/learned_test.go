@@ -15,7 +15,7 @@ import (
 	"weir/internal/protocol/profile"
 )
 
-// A teacher is an origin that has a table. One without a version is of release 1.1.
+// A teacher is an origin that has a table.
 type teacher struct {
 	version     string
 	isDead      atomic.Bool
@@ -27,7 +27,7 @@ func (o *teacher) respond(_ context.Context, c *profile.Call) (profile.Reply, er
 	switch {
 	case o.isDead.Load(), c.Op != profile.Read, len(c.Owners) == 0:
 		return profile.Reply{}, errors.New("it fails")
-	case o.version == "", o.version == *c.Neighbours:
+	case o.version == *c.Neighbours:
 		return profile.Reply{}, nil
 	}
 	o.sent.Add(1)
@@ -37,12 +37,12 @@ func (o *teacher) respond(_ context.Context, c *profile.Call) (profile.Reply, er
 // Home stays personal while origins fail, and costs them nothing for each viewer.
 func TestAnEdgeFollowsTheNeighboursOfItsFirstOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, second, old := &teacher{version: "1"}, &teacher{version: "2"}, &teacher{}
+		first, second := &teacher{version: "1"}, &teacher{version: "2"}
 		var isOff atomic.Bool
 		s := New(Options{Subscribers: subscribers.New(subscribers.Options{Secret: "a secret"}),
 			Settings: func() Settings { return Settings{Serve: true, History: !isOff.Load()} },
 			Origins: func() (all []request.Origin) {
-				for _, o := range []*teacher{first, second, old} {
+				for _, o := range []*teacher{first, second} {
 					all = append(all, request.Origin{Handler: profile.Handler(o.respond)})
 				}
 				return all
@@ -64,7 +64,7 @@ func TestAnEdgeFollowsTheNeighboursOfItsFirstOrigin(t *testing.T) {
 		if first.calls.Load() != 4 || first.sent.Load() != 1 || second.calls.Load() != 0 {
 			t.Errorf("the origins had %d and %d calls, and the first sent %d tables", first.calls.Load(), second.calls.Load(), first.sent.Load())
 		}
-		for _, o := range []*teacher{first, second, old} {
+		for _, o := range []*teacher{first, second} {
 			o.isDead.Store(true)
 			time.Sleep(learnedEvery)
 			has("2")

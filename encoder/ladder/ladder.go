@@ -93,7 +93,7 @@ func parseRung(word string) (r rung, err error) {
 	return r, nil
 }
 
-// storedForm matches a bit rate as records have it, and as nodes of 1.1 read it.
+// storedForm matches a bit rate as records have it.
 var storedForm = regexp.MustCompile(`(?i):\s*[0-9.]+\s*[kM]bit/s\s*$`)
 
 // Stored returns a word of a ladder as records have it: 720p:2.5M becomes 720p:2500kbit/s. A word that [Parse] refuses

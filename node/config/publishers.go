@@ -42,7 +42,7 @@ type Rate int64
 // The bounds of a Rate: less is no video, more no encoder.
 const minRate, maxRate = Rate(64e3), Rate(1e12)
 
-// ParseRate reads a Rate, and rounds it to whole kbit/s, which is what nodes of 1.1 read in a record.
+// ParseRate reads a Rate, and rounds it to whole kbit/s, as records have it.
 func ParseRate(s string) (Rate, error) {
 	n, err := units.ParseBitRateWithUnit(s)
 	if err != nil {

@@ -24,24 +24,7 @@ func MaskedCDNs(value any) []any {
 	return out
 }
 
-// CutCDNPrices returns a value of the setting [CDNsKey] without its prices, and those by the CDNs' names.
-func CutCDNPrices(value any) (list []any, prices map[string]any) {
-	entries, _ := value.([]any)
-	list, prices = make([]any, len(entries)), map[string]any{}
-	for i, x := range entries {
-		list[i] = x
-		if entry, _ := x.(map[string]any); entry["price"] != nil {
-			name, _ := entry["name"].(string)
-			prices[name] = entry["price"]
-			entry = maps.Clone(entry)
-			delete(entry, "price")
-			list[i] = entry
-		}
-	}
-	return list, prices
-}
-
-// AddCDNPrices undoes [CutCDNPrices], within the list.
+// AddCDNPrices puts prices, which are by the CDNs' names, into the entries of a value of the setting [CDNsKey].
 func AddCDNPrices(list, prices any) {
 	byName, _ := prices.(map[string]any)
 	for name, price := range byName {

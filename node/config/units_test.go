@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// A node of 1.1 reads the records during an upgrade. It takes whole sizes and publishers' rates, and only kbit/s or Mbit/s
-// in a ladder.
-func TestSizesAndBitRatesAreStoredAsTheLastReleaseReadsThem(t *testing.T) {
+// Records have whole sizes and publishers' rates, and only kbit/s or Mbit/s in a ladder.
+func TestSizesAndBitRatesAreStoredInOneForm(t *testing.T) {
 	f := func(got any, err error, want string) {
 		t.Helper()
 		if err != nil || fmt.Sprint(got) != want {

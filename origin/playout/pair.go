@@ -36,8 +36,6 @@ type channelState struct {
 	Born     int64     `json:"born,omitempty"`
 	Until    int64     `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
 	Listed   bool      `json:"listed,omitempty"` // players may know its numbers
-	Joins    bool      `json:"joins,omitempty"`  // always true: an origin of 1.1 airs a schedule with Joins only then
-	Exact    bool      `json:"exact,omitempty"`  // likewise, with Exact
 	// Programmes is the digest of the programmes that it has for its schedule; "": its history needs others too.
 	Programmes string `json:"programmes,omitempty"`
 }
@@ -106,7 +104,7 @@ func (Shared) Name() string { return sharedName }
 func (s Shared) states() map[string]channelState {
 	all := map[string]channelState{}
 	for name, c := range *s.p.channels.Load() {
-		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Joins: true, Exact: true, Programmes: *c.programmes.Load()}
+		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Programmes: *c.programmes.Load()}
 		own := c.known()
 		a.Unread = own == nil
 		if own != nil && own.history != nil {

@@ -17,8 +17,7 @@ import (
 
 // The last playbacks are in the table of profiles: in shards, by a hash of the subscriber's ID, and a head.
 //
-// An origin of the last release takes these rows for damaged profiles, which it neither sends nor erases: no value is
-// JSON, and no subscriber has a slash in their name.
+// None of these rows is taken for a profile: no value is JSON, and no subscriber has a slash in their name.
 const (
 	headKey    = "last /" // a shard's number follows it
 	shards     = 1024

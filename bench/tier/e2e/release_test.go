@@ -119,7 +119,7 @@ func (h *house) demandOneCluster(edges []string) {
 }
 
 // fetchesFromPeers returns a check that requests a new object at an edge. It passes once each other edge has supplied
-// one. An edge of 1.1 discards the response of a peer that does not echo the purges that it has applied.
+// one.
 func (h *house) fetchesFromPeers(edge int, edges []string) func() error {
 	lacking := slices.Delete(slices.Clone(edges), edge, edge+1)
 	return func() error {

@@ -80,7 +80,7 @@ func TestJoinedMachinesAreUpgradedOneAtATime(test *testing.T) {
 		now := time.Now()
 		eventually(t, "the viewer plays on after "+m.name, func() error { return viewer.hasPlayed(now.Add(segmentDuration)) })
 		s.allIsWell()
-		for _, m := range s.machines { // a machine of 1.1 opens them for one that announces no tunnel
+		for _, m := range s.machines {
 			must(t, m.hasPorts(false, 8080, 8082, 8091))
 		}
 	}

@@ -24,9 +24,6 @@ type Route struct {
 // routeField has the ID of the route in a request to a peer, and in the response of a peer that has this route.
 const routeField = "Weir-Route"
 
-// routeMark is what an edge of release 1.1 puts before the value of Weir-Purges in such a request.
-const routeMark = "route:"
-
 // ReasonNoRoute is the reason code for requests that match no route.
 const ReasonNoRoute = "no_route"
 
@@ -62,14 +59,8 @@ func ServePeer(ctx context.Context, req *web.Request, find func(id string) web.H
 	if h == nil {
 		return nil, false, nil
 	}
-	if id == "" {
-		resp, err := h.Serve(ctx, req)
-		return resp, true, err
-	}
-	req = req.Clone()
-	req.Header.Set(request.PurgesField, strings.TrimPrefix(req.Header.Get(request.PurgesField), routeMark))
 	resp, err := h.Serve(ctx, req)
-	if err == nil {
+	if err == nil && id != "" {
 		resp.Header.Set(routeField, id)
 	}
 	return resp, true, err

@@ -16,13 +16,13 @@ func (o *Stage) Settings() (all []*directory.Settings) {
 	return all
 }
 
-// TakesReports reports whether the directory of an origin says so.
+// TakesReports reports whether an origin has sent a directory. Edges send no reports to other servers.
 func (o *Stage) TakesReports(origin string) bool {
 	d := &o.directories
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.reports[origin]
-	return r != nil && r.Directory != nil && r.Reports
+	return r != nil && r.Directory != nil
 }
 
 // Removed returns the last removal of each title in the directories of the origins.

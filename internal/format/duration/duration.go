@@ -21,7 +21,7 @@ const (
 	short  = `ns|us|µs|μs|ms|s|m|h`
 )
 
-// form leaves out weeks and days after other units, which the library would take and a node of 1.1 would not.
+// form leaves out weeks, and days after other units, which the library would take.
 var form = regexp.MustCompile(`^[+-]?(?:0|` + number + `(?:d|` + short + `)(?:` + number + `(?:` + short + `))*)$`)
 
 // Parse reads a duration such as 500ms, 1h30m, 7d, 1d12h or 0.5d.

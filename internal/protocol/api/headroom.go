@@ -62,7 +62,7 @@ type MachineEdge struct {
 
 	ProcessorPercent int `json:"processor_percent,omitempty"` // Its overload.processor_percent.
 
-	Entry        *EdgeEntry `json:"entry,omitempty"`         // How viewers come to it. An edge of 1.1 does not say.
+	Entry        *EdgeEntry `json:"entry,omitempty"`         // How viewers come to it. It is absent just after its start.
 	KeepsQuality bool       `json:"keeps_quality,omitempty"` // True if its quality.auto is off.
 
 	MaxHeight int            `json:"max_height,omitempty"` // The cap of all titles, in lines.

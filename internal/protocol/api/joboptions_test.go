@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The page of an earlier release sends this for fields that the operator has left alone.
+// A script may send this for fields that it leaves alone.
 func TestFalseAndZeroStandForTheConfig(t *testing.T) {
 	var o JobOptions
 	err := json.Unmarshal([]byte(`{"burn_subtitles":"","accept_damage":false,"field_rate":false,"loudness":0,"surround":""}`), &o)

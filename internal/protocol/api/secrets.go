@@ -42,7 +42,7 @@ type NodeSecrets struct {
 	Name     string   `json:"name"`               // The node's name.
 	Parts    []string `json:"parts,omitempty"`    // What it runs: an origin, an edge, both, or an encoder.
 	Secrets  []Secret `json:"secrets"`            // Those that it has.
-	Replaces []string `json:"replaces,omitempty"` // The names of the secrets that its release can replace. Earlier releases leave it out.
+	Replaces []string `json:"replaces,omitempty"` // The names of the secrets that its release can replace.
 	Error    string   `json:"error,omitempty"`    // Why it has not responded, or has not taken a change.
 }
 

@@ -42,7 +42,7 @@ type Directory struct {
 	Watermarks *SealedCodeKey     `json:"watermarks,omitempty"` // nil: nothing was ever marked, or the origin does not know the key yet
 	CodeKey    *watermark.CodeKey `json:"code_key,omitempty"`   // an origin of 1.2 sends this instead
 
-	Reports bool `json:"reports,omitempty"` // the origin takes the reports of its edges
+	Reports bool `json:"reports,omitempty"` // always true: an edge of 1.2 posts its reports only then
 
 	Removed Removed `json:"removed,omitempty"` // lately, at this origin; edges revoke their links to those titles
 }

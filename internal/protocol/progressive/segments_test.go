@@ -13,7 +13,7 @@ func TestNetRateUndoesGrossRate(t *testing.T) {
 	}
 }
 
-// Edges of earlier releases refuse viewers what is internal, and have to pass these.
+// Edges refuse viewers what is internal, and have to pass these.
 func TestSegmentsAreNotInternal(t *testing.T) {
 	for _, path := range []string{"/vod/a/hi/weir-ts-7.ts", "/live/c/hi/weir-ts-m4s-n0p-7.ts", "/live/c/hi/weir-ts-gap-7.ts"} {
 		if !IsSegment(path) || IsInternal(path) {

@@ -36,7 +36,6 @@ type news struct {
 	Shared   *shared           `json:"shared,omitempty"` // nil: the member has it
 	Contents map[string][]byte `json:"contents,omitempty"`
 	Ledger   string            `json:"ledger,omitempty"`  // the digest of the origin's
-	Tunnels  bool              `json:"tunnels,omitempty"` // always true: a machine of 1.1 takes a roster only then
 	Roster   *roster           `json:"roster,omitempty"`  // nil: the member has it, or a later one
 	Service  string            `json:"service,omitempty"` // the key that has replaced the one that the member trusts; "": none has
 }

@@ -108,7 +108,7 @@ func (in *informer) noteMove(ctx context.Context, was machine, q inquiry) {
 // newsFor returns what a machine of a role lacks. The ledger may be nil.
 func (st *store) newsFor(role string, q inquiry, ledger Ledger) (news, error) {
 	s := st.state.Load()
-	n := news{View: s.View.seenBy(role), Tunnels: true, Service: s.successorOf(q.Service)}
+	n := news{View: s.View.seenBy(role), Service: s.successorOf(q.Service)}
 	if q.Roster != s.Roster.Digest && q.RosterVersion <= s.Roster.Version {
 		n.Roster = &s.Roster
 	}

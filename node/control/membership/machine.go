@@ -49,7 +49,7 @@ type location struct {
 	Ports   ports  `json:"ports"`
 	Node    string `json:"node,omitempty"` // its name in a fleet that was set up by hand
 	Edge    string `json:"edge,omitempty"` // the name of its edge, unless that is the machine's
-	// Tunnel is true, but for a record that awaits [informer.migrateRecord]. A machine of 1.1 opens tunnels only then.
+	// Tunnel is true, but for a record that awaits [informer.migrateRecord].
 	Tunnel bool `json:"tunnel,omitempty"`
 	// Clients says who else fetches from an origin, such as [clientsShareKey]; "": only joined machines do.
 	Clients string `json:"clients,omitempty"`

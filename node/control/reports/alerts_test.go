@@ -43,10 +43,9 @@ func TestOnlyTheNodesOfAPairOrAFleetHearOfAlerts(t *testing.T) {
 	}
 }
 
-// An origin without Alerts responds as one of release 1.1 does.
 func TestAnEdgeGetsThePastFromAnyOriginThatKeepsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		keeps, old, dead := startNode(t, "keeps", Options{Alerts: new(toldAlerts)}), startNode(t, "old", Options{}), startNode(t, "dead", Options{})
+		keeps, dead := startNode(t, "keeps", Options{Alerts: new(toldAlerts)}), startNode(t, "dead", Options{})
 		dead.dead.Store(true)
 		f := func(origins map[string]web.Handler, secret, want string) {
 			t.Helper()
@@ -56,8 +55,7 @@ func TestAnEdgeGetsThePastFromAnyOriginThatKeepsIt(t *testing.T) {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
-		f(map[string]web.Handler{"a": dead, "b": old, "c": keeps}, "shared", "[[-1,2]] <nil>")
-		f(map[string]web.Handler{"b": old}, "shared", "[] origin b runs a release that keeps no past problems")
+		f(map[string]web.Handler{"a": dead, "c": keeps}, "shared", "[[-1,2]] <nil>")
 		f(map[string]web.Handler{"a": dead}, "shared", "[] origin a: connection refused")
 		f(map[string]web.Handler{"c": keeps}, "pull", "[] origin c: ") // a CDN has that key too
 		f(nil, "shared", "[] no origin")

@@ -15,7 +15,7 @@ import (
 	"weir/internal/transport/web"
 )
 
-// queryPast requests the problems between two Unix times. An origin of release 1.1 responds without them.
+// queryPast requests the problems between two Unix times.
 const queryPast = "past&from=%d&to=%d"
 
 // periodOf returns the times in a query, if it is one for past problems.
@@ -39,12 +39,9 @@ func (x *Exchange) Pasts(ctx context.Context, from, to time.Time) ([]json.RawMes
 	for i, name := range names {
 		calls.Go(func() {
 			req := &web.Request{Method: http.MethodGet, Path: OriginPath, Query: fmt.Sprintf(queryPast, from.Unix(), to.Unix()), Header: credentials(secrets)}
-			switch r, _, err := fetch(ctx, origins[name], req); {
-			case err != nil:
+			if r, _, err := fetch(ctx, origins[name], req); err != nil {
 				failures[i] = fmt.Errorf("origin %s: %w", name, err)
-			case r.Past == nil:
-				failures[i] = fmt.Errorf("origin %s runs a release that keeps no past problems", name)
-			default:
+			} else {
 				pasts[i] = r.Past
 			}
 		})

@@ -32,7 +32,7 @@ const (
 	maxDoubtful = 64 // of those
 )
 
-// Announcing has the directories of source say that the origin takes reports. Edges send nothing to other servers.
+// Announcing has the directories of source say that the origin takes reports, which an edge of 1.2 waits for.
 func Announcing(source func() *directory.Directory) func() *directory.Directory {
 	var last, from *directory.Directory
 	return func() *directory.Directory {

@@ -21,10 +21,6 @@ import (
 // encoderPath is where an origin's ingest listener serves the settings of encoders.
 const encoderPath = "/-/settings"
 
-// servedField, in the response to an upload, says that the origin has that path. After a refusal, an encoder of 1.1
-// requests settings again only once it has seen the field.
-const servedField = "Weir-Settings"
-
 const (
 	maxWait  = 20 * time.Second // of a request for a change; proxies take a longer silence for a failure
 	askEvery = 2 * time.Second  // at most
@@ -71,11 +67,7 @@ func (s *EncoderServer) Dismiss(context.Context) error {
 // Serve implements [web.Handler].
 func (s *EncoderServer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if !IsEncoderRequest(req) {
-		resp, err := s.Next.Serve(ctx, req)
-		if err == nil && req.Method != http.MethodGet {
-			resp.Header.Set(servedField, "?1")
-		}
-		return resp, err
+		return s.Next.Serve(ctx, req)
 	}
 	s.awaitChange(ctx, req)
 	p := s.Identify(req)

@@ -15,8 +15,7 @@ import (
 // its clear ones.
 type edgeDocument struct {
 	document
-	// Each of these has its settings once for each secret of subscribers that counts. It is empty if the service has no such
-	// setting, but never missing, since an edge of 1.1 would then keep the values that it has.
+	// Each of these has its settings once for each secret of subscribers that counts. It is missing if there are none.
 	Sealed       secret.Sealed `json:"sealed,omitzero"`
 	SealedAlerts secret.Sealed `json:"sealed_alerts,omitzero"`
 }
@@ -27,7 +26,7 @@ type envelope struct {
 	keys   []string
 }
 
-// pricesKey has the CDNs' prices in their envelope. An edge of 1.1 ignores it, whereas it refuses an entry with a price.
+// pricesKey is where an origin of 1.2 sends the CDNs' prices: in their envelope, beside the entries.
 const pricesKey = "cdn_prices"
 
 // sealedUse names the settings among the things that are sealed.
@@ -44,7 +43,6 @@ func (d *edgeDocument) envelopes() []envelope {
 func seal(d *document, secrets []string) *edgeDocument {
 	out := &edgeDocument{document: *d}
 	for _, e := range out.envelopes() {
-		*e.sealed = secret.Sealed{}
 		values := config.Values{}
 		e.copy(values, d.Settings)
 		if len(values) == 0 {
@@ -52,9 +50,6 @@ func seal(d *document, secrets []string) *edgeDocument {
 		}
 		for key := range values {
 			delete(d.Settings, key)
-		}
-		if list, prices := config.CutCDNPrices(values[config.CDNsKey]); len(prices) > 0 {
-			values[config.CDNsKey], values[pricesKey] = list, prices
 		}
 		*e.sealed = secret.Seal(sealedUse, encode(values), secrets)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
+	"weir/internal/protocol/secret"
 	"weir/node/config"
 )
 
@@ -77,25 +78,30 @@ func TestTheKeysOfCDNsReachEdgesOnlySealed(t *testing.T) {
 	}
 }
 
-// An edge of 1.1 would refuse an entry with a price, and so lose all its CDNs.
-func TestAPriceReachesEdgesBesideItsEntry(t *testing.T) {
+// An origin of 1.2 sends a price beside its entry.
+func TestAPriceReachesEdgesInOrBesideItsEntry(t *testing.T) {
+	f := func(sent *directory.Settings) {
+		t.Helper()
+		edge, hear := edgeWith(t, oneSecret)
+		err := hear(sent)
+		if got := edge.loaded.CDN.Prices(); err != nil || got["main"] != 0.008 {
+			t.Errorf("the edge has %v: %v", got, err)
+		}
+	}
 	stored := documentWithCDN(t, 1)
-	entry := stored.Settings[config.CDNsKey].([]any)[0].(map[string]any)
-	entry["price"] = "0.008"
+	beside := encode(config.Values{config.CDNsKey: stored.Settings[config.CDNsKey], "cdn_prices": map[string]any{"main": "0.008"}})
+	stored.Settings[config.CDNsKey].([]any)[0].(map[string]any)["price"] = "0.008"
 	sent := announced(t, stored, oneSecret)
+	f(sent)
+
 	d, err := decode(sent.Document)
 	if err != nil {
 		t.Fatal(err)
 	}
-	values, err := d.envelopes()[0].open([]string{oneSecret})
-	if text := string(encode(values[config.CDNsKey])); err != nil || strings.Contains(text, "price") || !strings.Contains(text, cdnKey) {
-		t.Errorf("an edge of 1.1 reads %s: %v", text, err)
-	}
-	edge, hear := edgeWith(t, oneSecret)
-	err = hear(sent)
-	if got := edge.loaded.CDN.Prices(); err != nil || got["main"] != 0.008 || entry["price"] == nil {
-		t.Errorf("the edge has %v, and the origin %v: %v", got, entry["price"], err)
-	}
+	d.Sealed = secret.Seal(sealedUse, beside, []string{oneSecret})
+	sent.Document = encode(d)
+	sent.Proofs = [][]byte{proof(oneSecret, sent.Document)}
+	f(sent)
 }
 
 func TestNodesWithoutTheSecretSayThatCDNsAreMissing(t *testing.T) {
@@ -136,7 +142,7 @@ func TestTheTargetsOfAlertsReachEdgesOnlySealed(t *testing.T) {
 		return &document{version, config.Service{Settings: config.Values{config.AlertsKey: []any{"https://ntfy.sh/hush"}, config.HeartbeatKey: "https://a.example/hush"}}}
 	}
 	k, dir := originWith(t, withAlerts(1), oneSecret)
-	if text := string(dir.Settings.Document) + string(k.Copy(api.OnEncoder)); strings.Contains(text, "hush") || !strings.Contains(text, `"sealed":[]`) {
+	if text := string(dir.Settings.Document) + string(k.Copy(api.OnEncoder)); strings.Contains(text, "hush") {
 		t.Errorf("others read %s", text)
 	}
 	edge, hear := edgeWith(t, oneSecret)

@@ -21,8 +21,7 @@ type channelList struct {
 	Sketched []string `json:"sketched,omitempty"`
 }
 
-// A scope is what a channelList is requested with. The zero scope has all channels in full, which is also how a node of 1.1
-// responds to each.
+// A scope is what a channelList is requested with. The zero scope has all channels in full.
 type scope struct {
 	outline bool
 	names   []string // nil: all

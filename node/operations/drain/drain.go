@@ -39,11 +39,7 @@ type Waiter struct {
 
 // AwaitEmpty keeps d.Remaining up to date until the edge is empty, or the wait is over.
 func (w Waiter) AwaitEmpty(ctx context.Context, d *api.Drained) error {
-	if d.Remaining == nil {
-		w.Say("%s runs an earlier release, which does not count its viewers, so nothing waits for them", d.Node)
-		return nil
-	}
-	if d.Remaining.IsEmpty() {
+	if !d.HasViewers() {
 		return nil
 	}
 	waiting, cancel := context.WithTimeout(ctx, w.Wait)

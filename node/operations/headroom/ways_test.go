@@ -65,7 +65,7 @@ func TestAnEdgeThatHasLeftIsNoProblem(t *testing.T) {
 
 func TestTheEdgeWhereAllViewersStartIsNamed(t *testing.T) {
 	s := newService(t, "ams", "fra")
-	s.edge(2).Entry = nil // of 1.1
+	s.edge(2).Entry = nil // it has just started
 	s.finds(1, "edges note", "lead only to e1")
 	s.edge(1).Draining = true // it still redirects
 	s.carries(4140)

@@ -190,7 +190,7 @@ func lingerOf(cfg *config.Origin, c *config.Channel) time.Duration {
 	return c.Linger
 }
 
-// The lines of a report that name no channel with viewers. The last release takes them for channels that it does not have.
+// The lines of a report that name no channel with viewers.
 const (
 	readsLine     = "+reads"
 	unableLine    = "+unable" // it cannot read for the other origin, for lack of an encoder or of that one's reports

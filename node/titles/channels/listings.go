@@ -29,11 +29,6 @@ type listings struct {
 	Gone     []string             `json:"gone,omitempty"` // channels that it no longer has, and that are still placed on it
 
 	Encryption policy.Rules `json:"encryption"`
-
-	// These are always true. Without them, an origin of 1.1 lists no steady.m3u8 and no ts.m3u8, and warns about territories.
-	Steady bool `json:"steady"`
-	TS     bool `json:"ts"`
-	Rights bool `json:"rights"`
 }
 
 // A Listing is what a config file says of a channel to apps.
@@ -65,7 +60,7 @@ func ListsDifferently(a, b *config.Channel) bool {
 // listings returns those of this node.
 func (l *Lineup) listings() listings {
 	cfg := l.Config()
-	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]Listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules(), Steady: true, TS: true, Rights: true}
+	own := listings{Zone: cfg.Catalog.TimeZone, Channels: map[string]Listing{}, Gone: l.gone(), Encryption: cfg.EncryptionRules()}
 	var schedules map[string]playout.Channel
 	if l.Origin != nil {
 		own.Defaults, own.Films, schedules = new(ListingOf(&cfg.Channels.Defaults)), cfg.Catalog.Films, cfg.Scheduled()

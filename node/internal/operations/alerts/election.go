@@ -72,7 +72,7 @@ func (e *election) role() role {
 type note struct {
 	candidate
 	history
-	Past *pastNote `json:"past,omitempty"` // nil: the origin is of release 1.1
+	Past pastNote `json:"past"`
 }
 
 // Tell returns what the other origins have to hear.
@@ -94,9 +94,7 @@ func (a *Announcer) Hear(text json.RawMessage) error {
 	if err := json.Unmarshal(text, &n); err != nil {
 		return err
 	}
-	if n.Past != nil {
-		a.past.hear(n.Past)
-	}
+	a.past.hear(&n.Past)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.election.hear(n.candidate)

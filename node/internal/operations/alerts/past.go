@@ -70,7 +70,7 @@ type pastNote struct {
 	Spells []spell `json:"spells,omitempty"` // some of the others, or all
 }
 
-func (p *past) tell() *pastNote {
+func (p *past) tell() pastNote {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +81,7 @@ func (p *past) tell() *pastNote {
 		rand.Shuffle(len(told), reflect.Swapper(told))
 		told = told[:maxTold]
 	}
-	return &pastNote{p.election.self, before, p.chronicle.sum(before), told}
+	return pastNote{p.election.self, before, p.chronicle.sum(before), told}
 }
 
 func (p *past) hear(n *pastNote) {

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -127,24 +126,6 @@ func TestThePastSurvivesTheLossOfAnOrigin(t *testing.T) {
 			}
 		}
 	}, "a", "b")
-}
-
-// An origin of release 1.1 keeps nothing. It would send no alerts if it took one without targets for an older sender.
-func TestAnOriginKeepsThePastBesideAnOlderOneOfRelease11(t *testing.T) {
-	withoutTargets(t, func(s *service) {
-		from := time.Now()
-		for range 60 {
-			if err := s.origins["a"].Hear(json.RawMessage(`{"id":"old","since":1}`)); err != nil {
-				t.Fatal(err)
-			}
-			s.lasts(5*time.Second, silent("news"))
-		}
-		s.hasKept("a", from, time.Now())
-		var old candidate
-		if err := json.Unmarshal(s.origins["a"].Tell(), &old); err != nil || old.Since != 0 {
-			t.Errorf("it stands as %v: %v", old, err)
-		}
-	}, "a")
 }
 
 func TestAProblemThatComesAndGoesIsKeptAFewTimes(t *testing.T) {

@@ -81,7 +81,7 @@ func readBundle(files fs.FS) (*bundle, error) {
 }
 
 // splitFile returns the parts of /play/files/VERSION/NAME. The version is in the path, since a CDN may leave the query
-// out of its cache key. It is missing in the URLs that the manual names, and when a page of 1.1 retries a file.
+// out of its cache key. It is missing in the URLs that the manual names.
 func splitFile(urlPath string) (version, name string) {
 	rest := strings.TrimPrefix(urlPath, filesPath)
 	version, name, versioned := strings.Cut(rest, "/")

@@ -47,9 +47,6 @@ type report struct {
 	Lacked   time.Duration       `json:"lacked,omitempty"` // see [Origin.LackedRoom]
 	Full     bool                `json:"full,omitempty"`   // it cannot create channels
 	Deaf     bool                `json:"deaf,omitempty"`   // it is queried, and gets no responses
-	Steady   bool                `json:"steady,omitempty"` // always true: an origin of 1.1 lists steady.m3u8 only then
-	TS       bool                `json:"ts,omitempty"`     // likewise, for ts.m3u8
-	Rights   bool                `json:"rights,omitempty"` // always true, or an origin of 1.1 warns about territories
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }

@@ -105,7 +105,7 @@ func decode(body io.Reader, v any) error {
 func (l *Link) report() *report {
 	o, now := l.opts.Origin, time.Now()
 	r := &report{ID: l.id, Clock: now, Store: l.opts.Owners.ID, Peers: l.opts.Owners.Peers(), Disk: o.Disk(), Lacked: o.LackedRoom(), Full: o.Full(), Deaf: l.noteCall(now),
-		Steady: true, TS: true, Rights: true, Channels: map[string]Standing{}, Shared: map[string]string{}}
+		Channels: map[string]Standing{}, Shared: map[string]string{}}
 	for name, s := range o.Gone() {
 		r.Channels[name] = s
 	}

@@ -112,13 +112,11 @@ export async function ask(asked: Question) {
 }
 
 /** questionOf returns what the operator has to accept: that media are deleted, a cost, or that several accounts are shut out. */
-function questionOf({ loss, cost, lockout, message }: ApiError): Omit<Question, "title"> {
+function questionOf({ loss, cost, lockout }: ApiError): Omit<Question, "title"> {
   const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
   if (lockout) return { text: sentence(lockout), verb: "Shut them all out", danger: true };
   if (cost) return { text: sentence(cost), verb: "Turn the watermark on", danger: false };
-  // An origin of 1.1 sends only the message.
-  const text = loss ? `This deletes ${loss}, which cannot be undone.` : message;
-  return { text, verb: "Delete catch-up", danger: true };
+  return { text: `This deletes ${loss}, which cannot be undone.`, verb: "Delete catch-up", danger: true };
 }
 
 /** sendConfirmed asks the operator about a refusal, and then repeats the request. */
