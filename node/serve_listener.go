@@ -102,7 +102,7 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 	return o
 }
 
-// vouching gives the directory to each machine that the tunnel has admitted, since an edge of 1.2 sends no proof.
+// vouching gives the directory to each machine that the tunnel has admitted. COMPAT(1.2): such an edge sends no proof.
 func (s *serveNode) vouching(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == directory.Path {

@@ -50,7 +50,7 @@ func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
 	if d.Needed != "" {
 		fmt.Fprintf(e.err, "weir: %s\n", d.Needed)
 	}
-	if !d.Lasts && d.Unsaved == "" && !c.UntilStop {
+	if !d.Lasts && d.Unsaved == "" && !c.UntilStop { // COMPAT(1.2): no drain of such an edge lasts
 		fmt.Fprintf(e.err, "weir: %s takes viewers again after a stop, since it has no cluster.state_dir or runs an earlier release\n", d.Node)
 	}
 	if c.Wait > 0 {

@@ -47,7 +47,7 @@ func untilSignal() context.Context {
 }
 
 // restartedBySystemd reports whether ctx has ended by the RestartKillSignal of the package's units. That is SIGINT, since
-// release 1.1 has to obey it too.
+// a package may replace a process of any release, and 1.1 obeys no other.
 func restartedBySystemd(ctx context.Context) bool {
 	return fdstore.Supervised() && context.Cause(ctx) == error(signalled{os.Interrupt})
 }

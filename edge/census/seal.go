@@ -10,7 +10,9 @@ import (
 )
 
 // Requests between edges are signed, but only a tunnel encrypts them. So all that has hashes of viewers is sealed with the
-// cluster's secret: each response, and each piece of a page. An edge of release 1.2 neither asks for that nor does it.
+// cluster's secret: each response, and each piece of a page.
+//
+// COMPAT(1.2): such an edge neither asks for that nor does it.
 
 const (
 	// sealedMark is the first byte of a sealed response, with which no JSON begins.

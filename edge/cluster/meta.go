@@ -18,7 +18,7 @@ import (
 //
 //	1 byte   version, 1
 //	1 byte   flags: bit 0 draining, bit 5 it is autoscaled and sends signed segments, bit 6 it enforces blocks.
-//	         Bits 1 to 4 mean nothing, and a node of 1.2 sets them
+//	         Bits 1 to 4 mean nothing. COMPAT(1.2): such an edge sets them
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -59,7 +59,7 @@ const (
 
 	flagDraining   = 1 << 0
 	flagAutoscaled = 1 << 5
-	flagBlocks     = 1 << 6 // always set: an edge of 1.2 confirms no block while a member lacks it
+	flagBlocks     = 1 << 6 // COMPAT(1.2): always set, since such an edge confirms no block while a member lacks it
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics

@@ -51,7 +51,7 @@ func refusedRecords(t *testing.T, n *node) (sum float64) {
 	return sum
 }
 
-// An edge of 1.2 confirms no block while a member lacks the flag.
+// COMPAT(1.2): such an edge confirms no block while a member lacks the flag.
 func TestMetaSaysThatBlocksAreEnforced(t *testing.T) {
 	if got := (meta{weight: 1, peer: ":1"}).append(nil)[1]; got != 1<<6 {
 		t.Errorf("the flags are %08b, want only bit 6", got)

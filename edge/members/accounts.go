@@ -48,7 +48,7 @@ func (l *SessionList) Blocked(ctx context.Context, b token.Block) api.Sessions {
 	return out
 }
 
-// fetchBlocked has another edge respond with ownBlocked. One of release 1.2 sends any sessions instead.
+// fetchBlocked has another edge respond with ownBlocked. COMPAT(1.2): such an edge sends any sessions instead.
 func fetchBlocked(ctx context.Context, p cluster.Peer, b token.Block, limit int) (out api.Sessions, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, sessionsTimeout)
 	defer cancel()

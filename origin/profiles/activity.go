@@ -172,7 +172,7 @@ func (s *activityStore) merge(ctx context.Context, pending map[subscriber.ID]pro
 }
 
 // expire erases what is no longer kept from the rows of some subscribers. It first notes their last playbacks, which are
-// missing after a crash, and where an origin of the last release has stored the row.
+// missing after a crash, and where release 1.1 has stored the row.
 func (s *activityStore) expire(ctx context.Context, owners []subscriber.ID) error {
 	values, err := s.table.Get(ctx, activityKeys(owners...))
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 	BehindField  = "Weir-Behind"  // in a response: all upstreams of that edge are behind what was already served
 	ShownField   = "Weir-Shown"   // in a request: answer with the newest version already served, without asking upstream
 	TreeField    = "Weir-Tree"    // in a request: its depth in the object's tree, and the sender; in a referral: the next depth, and the relays
-	PurgesField  = "Weir-Purges"  // in a request: Ledger.Heard; an edge of 1.2 repeats it in its response
+	PurgesField  = "Weir-Purges"  // in a request: Ledger.Heard. COMPAT(1.2): such an edge repeats it in its response
 
 	// SteerableField marks a multivariant playlist in the cache to which content steering can be
 	// added. The cache and other edges keep the playlist as upstream sent it.

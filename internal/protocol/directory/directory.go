@@ -40,9 +40,9 @@ type Directory struct {
 	Settings *Settings `json:"settings,omitempty"` // nil: the service has none
 
 	Watermarks *SealedCodeKey     `json:"watermarks,omitempty"` // nil: nothing was ever marked, or the origin does not know the key yet
-	CodeKey    *watermark.CodeKey `json:"code_key,omitempty"`   // an origin of 1.2 sends this instead
+	CodeKey    *watermark.CodeKey `json:"code_key,omitempty"`   // COMPAT(1.2): such an origin sends this instead
 
-	Reports bool `json:"reports,omitempty"` // always true: an edge of 1.2 posts its reports only then
+	Reports bool `json:"reports,omitempty"` // COMPAT(1.2): always true, since such an edge posts its reports only then
 
 	Removed Removed `json:"removed,omitempty"` // lately, at this origin; edges revoke their links to those titles
 }

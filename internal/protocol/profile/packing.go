@@ -42,7 +42,7 @@ func (a Activity) Pack() []byte {
 	}
 	events := binary.AppendUvarint(nil, uint64(len(a)))
 	for _, e := range a {
-		var place int64 // its position and 1; 0: none, as in the events of the last release, which end before it
+		var place int64 // its position and 1; 0: none, as in the events that 1.1 has stored, which end before it
 		if e.Place.IsKnown() {
 			place = position(e.Place.pack()) + 1
 		}

@@ -9,8 +9,7 @@ import (
 	"weir/internal/protocol/subscriber"
 )
 
-// A Place is where a playback began, without its address. The zero value is none: an edge of the last release tells no
-// place, and an origin of that release drops it.
+// A Place is where a playback began, without its address. The zero value is none, as in the playbacks that 1.1 has stored.
 //
 // The hashes are keyed by the subscribers' secret, so they are the same on all edges, and the store alone does not let
 // anybody try all networks. They include the subscriber, so they do not tell which subscribers live together.

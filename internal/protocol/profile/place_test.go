@@ -32,9 +32,8 @@ func TestAPlaceComparesOnlyWithThoseOfItsSubscriberAndSecret(t *testing.T) {
 	}
 }
 
-// The row has the 16 numbers of an event of release 1.1. In a pair, such an origin sends back what it has pulled, and
-// later versions, without their places.
-func TestAnOriginWithoutPlacesNeitherDoublesAPlaybackNorErasesItsPlace(t *testing.T) {
+// The row has the 16 numbers of an event that release 1.1 has stored.
+func TestARowWithoutPlacesNeitherDoublesAPlaybackNorErasesItsPlace(t *testing.T) {
 	old, err := Unpack([]byte("\x01\x03\x0a/live/news\x02tv\x00\x01\x10\x00\x00\x01\x02\x02\x05\x04\x00\x00\x00\x00\x00\x00\x01\x00\x00"))
 	want := Activity{{Topic: Topic{Title: "/live/news", Device: "tv"}, At: 5, Until: 9, Ended: true}}
 	if err != nil || !slices.Equal(old, want) {

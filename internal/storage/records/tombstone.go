@@ -57,7 +57,9 @@ func (r *Record) IsTombstone() bool {
 }
 
 // A keyCache has, in memory alone, the keys of the tombstones that were stored lately. [Store.Changes] and the peer get those
-// under their keys: a feed has to know whom to remove, and release 1.2 knows no hashes. It may be nil.
+// under their keys: a feed has to know whom to remove. It may be nil.
+//
+// COMPAT(1.2): such a peer also needs the keys, since it knows no hashes.
 type keyCache struct {
 	mu            sync.Mutex
 	recent, older map[string]string // by their hashes

@@ -55,7 +55,7 @@ const (
 type report struct {
 	api.Machine
 	Traits Traits          `json:"traits,omitempty"`
-	Marks  bool            `json:"marks,omitempty"` // always true: an origin of 1.2 refuses new watermarks while a machine omits it
+	Marks  bool            `json:"marks,omitempty"` // COMPAT(1.2): always true, since such an origin refuses new watermarks while a machine omits it
 	Others []api.Machine   `json:"others,omitempty"`
 	Alerts json.RawMessage `json:"alerts,omitempty"` // only within a pair or a fleet
 	Past   json.RawMessage `json:"past,omitempty"`   // only for an edge that asks for it

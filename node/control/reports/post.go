@@ -32,7 +32,7 @@ const (
 	maxDoubtful = 64 // of those
 )
 
-// Announcing has the directories of source say that the origin takes reports, which an edge of 1.2 waits for.
+// Announcing has the directories of source say that the origin takes reports. COMPAT(1.2): such an edge waits for that.
 func Announcing(source func() *directory.Directory) func() *directory.Directory {
 	var last, from *directory.Directory
 	return func() *directory.Directory {

@@ -26,7 +26,7 @@ type envelope struct {
 	keys   []string
 }
 
-// pricesKey is where an origin of 1.2 sends the CDNs' prices: in their envelope, beside the entries.
+// pricesKey has the CDNs' prices in their envelope, beside the entries. COMPAT(1.2): only such an origin sends it.
 const pricesKey = "cdn_prices"
 
 // sealedUse names the settings among the things that are sealed.

@@ -78,7 +78,7 @@ func TestTheKeysOfCDNsReachEdgesOnlySealed(t *testing.T) {
 	}
 }
 
-// An origin of 1.2 sends a price beside its entry.
+// COMPAT(1.2): such an origin sends a price beside its entry.
 func TestAPriceReachesEdgesInOrBesideItsEntry(t *testing.T) {
 	f := func(sent *directory.Settings) {
 		t.Helper()

@@ -15,7 +15,7 @@ import (
 // restartRequest is what a command sends, so that a program which only probes the socket restarts nothing.
 const restartRequest = "restart\n"
 
-// forceRequest follows restartRequest in the same write. A node of 1.2 does not read it.
+// forceRequest follows restartRequest in the same write. COMPAT(1.2): such a node does not read it.
 const forceRequest = "force\n"
 
 // A Request asks for a restart.

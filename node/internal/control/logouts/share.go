@@ -26,7 +26,7 @@ const (
 	batch = 100 // logouts in one request
 )
 
-// ErrEarlierRelease is the error of a node that knows no shared logouts.
+// ErrEarlierRelease is the error of a node that knows no shared logouts. COMPAT(1.2): such a node knows none.
 var ErrEarlierRelease = errors.New("it runs an earlier release")
 
 // A Link leads to another node.
