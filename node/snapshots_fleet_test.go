@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/s3server"
@@ -38,7 +37,6 @@ func TestAFleetSharesItsRecoveryKeyAndNoticesThatItWasLost(t *testing.T) {
 	a.linkOf("ann")
 	a.makesSnapshot()
 	copies(1, ".zip.age")
-	time.Sleep(time.Second) // a copy from the second of a's birth would pass for that of a former store
 	b := join(pg, "b")
 	b.makesSnapshot()
 	copies(2, ".zip.age")

@@ -35,6 +35,8 @@ type neighbour struct {
 func (n neighbour) newest() file { return n.files[len(n.files)-1] }
 
 // precedes reports whether the store had copies before a birth, and has made none since. One that still runs makes more.
+// Both are dated in seconds. A copy from the birth's second counts as earlier, because a younger store never has one
+// ([Keeper.nextDate]). The founder of a pair may have one that release 1.2 has dated.
 func (n neighbour) precedes(b records.Birth) bool {
 	return path.Base(n.where) != b.Founder && !n.files[0].made.After(b.At) && n.newest().made.Before(b.At.Add(clockSlack))
 }

@@ -239,10 +239,7 @@ func (k *Keeper) write(ctx context.Context) (made file, lacks, err error) {
 	if err != nil {
 		return made, nil, err
 	}
-	made.made = time.Now().UTC().Truncate(time.Second)
-	for slices.ContainsFunc(all, func(f file) bool { return f.made.Equal(made.made) }) {
-		made.made = made.made.Add(time.Second)
-	}
+	made.made = k.nextDate(all)
 	scratch, err := k.newScratch(ctx, "making")
 	if err != nil {
 		return made, nil, err
@@ -269,6 +266,16 @@ func (k *Keeper) write(ctx context.Context) (made file, lacks, err error) {
 	}
 	made.size = info.Size()
 	return made, lacks, cmp.Or(os.Rename(name, k.pathOf(made)), syncDir(k.dir))
+}
+
+// nextDate returns the current second, or the first later one that no snapshot has. It also skips the second in which the store
+// was created: a store that was created earlier in that second would take this one for its predecessor ([neighbour.precedes]).
+func (k *Keeper) nextDate(existing []file) time.Time {
+	date, born := time.Now().UTC().Truncate(time.Second), k.o.Records.Birth().At
+	for date.Equal(born) || slices.ContainsFunc(existing, func(f file) bool { return f.made.Equal(date) }) {
+		date = date.Add(time.Second)
+	}
+	return date
 }
 
 func (k *Keeper) content(made time.Time) backup.Snapshot {

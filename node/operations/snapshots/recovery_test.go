@@ -257,8 +257,10 @@ func TestAnEmptyStateBesideFormerSnapshotsIsAProblemForTheFormerRecipients(t *te
 func TestAnOriginThatStillRunsIsNoFormerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		_, err := r.Make(t.Context()) // in the second of its birth
+		made, err := r.Make(t.Context())
 		must(t, err)
+		// Release 1.2 could date a snapshot in the second of the store's birth.
+		must(t, os.Rename(r.pathOf(file{made: made.Made}), r.pathOf(file{made: r.db.Birth().At.UTC()})))
 		defer r.start()()
 		r.after(2 * time.Second)
 		peer, other := r.successor(), r.successor()
@@ -271,6 +273,45 @@ func TestAnOriginThatStillRunsIsNoFormerOne(t *testing.T) {
 		}
 		if all := other.after(time.Hour + time.Minute); len(all.Warnings) > 0 {
 			t.Errorf("another service: %+v", all)
+		}
+	})
+}
+
+// Dates have whole seconds, yet an origin tells the store that it has replaced from one that has started just after it.
+func TestOnlyAnOlderStoreIsAFormerOneWithinASecond(t *testing.T) {
+	const step = 100 * time.Millisecond
+	copies := func(r *rig) {
+		time.Sleep(step)
+		_, err := r.Make(r.t.Context())
+		must(r.t, err)
+		must(r.t, r.copiers[1].round(r.t.Context()))
+	}
+	findsFormer := func(r *rig) bool {
+		must(r.t, r.copiers[1].round(r.t.Context()))
+		return r.formerStock() != nil
+	}
+	for _, paired := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			first := newBareRig(t)
+			time.Sleep(step)
+			second := first.successor()
+			if paired {
+				must(t, second.db.Mirror().Pull(t.Context(), first.db.Mirror()))
+				must(t, first.db.Mirror().Pull(t.Context(), second.db.Mirror()))
+			}
+			copies(second)
+			if len(first.copies()) != 1 || findsFormer(first) {
+				t.Errorf("paired: %v: the younger store passes for a former one, with the copies %v", paired, first.copies())
+			}
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		lost := newBareRig(t)
+		time.Sleep(time.Minute)
+		copies(lost)
+		time.Sleep(step)
+		if !findsFormer(lost.successor()) {
+			t.Error("a store that was lost in the second of its first copy is not found")
 		}
 	})
 }
