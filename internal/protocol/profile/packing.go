@@ -3,6 +3,9 @@ package profile
 import (
 	"encoding/binary"
 	"errors"
+	"math"
+
+	"weir/internal/format/varint"
 )
 
 // Packed activity is a mark, a list of texts, and the events. Each event is a list of numbers, of which some are
@@ -36,7 +39,7 @@ func (a Activity) Pack() []byte {
 		if !known {
 			at = int64(len(positions))
 			positions[text] = at
-			texts = append(binary.AppendUvarint(texts, uint64(len(text))), text...)
+			texts = varint.AppendString(texts, text)
 		}
 		return at
 	}
@@ -63,15 +66,14 @@ func Unpack(packed []byte) (Activity, error) {
 	if len(packed) == 0 {
 		return nil, nil
 	}
-	r := &unpacker{rest: packed[1:], failed: packed[0] != packedMark}
-	texts := make([]string, r.length(5*maxEvents))
+	r := varint.NewReader(packed)
+	r.Require(r.Byte() == packedMark)
+	texts := make([]string, r.Count(5*maxEvents, 1))
 	for i := range texts {
-		size := r.length(MaxText)
-		texts[i], r.rest = string(r.rest[:size]), r.rest[size:]
+		texts[i] = r.Text(MaxText)
 	}
 	text := func(position int64) string {
-		if uint64(position) >= uint64(len(texts)) {
-			r.failed = true
+		if !r.Require(uint64(position) < uint64(len(texts))) {
 			return ""
 		}
 		return texts[position]
@@ -82,52 +84,26 @@ func Unpack(packed []byte) (Activity, error) {
 		}
 		return unpackPlace(text(number - 1))
 	}
-	count := r.length(maxEvents)
+	count := r.Count(maxEvents, 1)
 	all := make(Activity, 0, count)
 	for range count {
-		n := r.numbers()
+		n := readNumbers(&r)
 		if uint64(n[0]) < uint64(Kinds) {
 			all = append(all, Event{Topic: Topic{Kind: Kind(n[0]), Title: text(n[1]), Device: text(n[2]), Reason: text(n[3]), CatchUp: n[12] != 0},
 				Edge: text(n[4]), At: n[5], Until: n[5] + n[6], Count: n[7], Start: n[8], Stalled: n[9], Stalls: n[10], Errors: n[11],
 				Ended: n[13] != 0, Reports: n[14] != 0, Seldom: n[15] != 0, Place: place(n[16])})
 		}
 	}
-	if r.failed {
+	if r.Failed() {
 		return nil, errPacked
 	}
 	return all, nil
 }
 
-// An unpacker reads numbers. After it has failed they are 0.
-type unpacker struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *unpacker) number() uint64 {
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 || r.failed {
-		r.failed = true
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
-}
-
-// length reads that of a list, each of whose items takes a byte or more.
-func (r *unpacker) length(limit int) int {
-	n := r.number()
-	if n > uint64(min(limit, len(r.rest))) {
-		r.failed = true
-		return 0
-	}
-	return int(n)
-}
-
-// numbers reads those of an event.
-func (r *unpacker) numbers() (known [eventNumbers]int64) {
-	for i := range r.length(len(r.rest)) {
-		if n := r.number(); i < len(known) {
+// readNumbers reads those of an event.
+func readNumbers(r *varint.Reader) (known [eventNumbers]int64) {
+	for i := range r.Count(math.MaxInt, 1) {
+		if n := r.Uint(math.MaxUint64); i < len(known) {
 			known[i] = int64(n)
 		}
 	}
