@@ -2,13 +2,11 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"maps"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,79 +27,34 @@ const (
 // A peerFile keeps the addresses of the other members, so that a node finds them after a restart
 // although no seed is alive: a line each, NAME ADDRESS. Only rejoin's goroutine uses it.
 type peerFile struct {
-	file    string // "": there is none
-	saved   []byte // content of the file
-	failing bool   // the last write failed, and that was logged
-
-	busy chan struct{} // has one element while the disk is used
+	file    disk.StateFile[[]byte]
+	turn    disk.Turn
+	failing bool // the last write failed, and that was logged
 }
 
 // diskTime is how long a node waits for the disk. A disk that hangs delays neither its start, nor
 // its end, nor the search for others.
 const diskTime = time.Second
 
-var errDisk = errors.New("the disk timed out")
-
-// withTimeout calls f, unless an earlier call still hangs. It returns errDisk if f takes too long.
-func withTimeout[T any](s *peerFile, f func() (T, error)) (got T, err error) {
-	if s.file == "" {
-		return got, nil
-	}
-	select {
-	case s.busy <- struct{}{}:
-	default: // an earlier call hangs
-		return got, errDisk
-	}
-	type result struct {
-		got T
-		err error
-	}
-	done := make(chan result, 1)
-	go func() {
-		got, err := f()
-		<-s.busy
-		done <- result{got, err}
-	}()
-	bound := time.NewTimer(diskTime)
-	defer bound.Stop()
-	select {
-	case r := <-done:
-		return r.got, r.err
-	case <-bound.C:
-		return got, errDisk
-	}
-}
-
 func newPeerFile(dir, node string) peerFile {
-	if dir == "" {
-		return peerFile{}
+	s := peerFile{turn: disk.NewTurn()}
+	if dir != "" {
+		s.file = disk.StateFile[[]byte]{FS: disk.OS(), Name: filepath.Join(dir, "peers-"+node), DirMode: 0o755, MaxSize: maxPeerFile}
 	}
-	return peerFile{file: filepath.Join(dir, "peers-"+node), busy: make(chan struct{}, 1)}
+	return s
 }
 
 // load returns the addresses in the file, by name: none if there is no file. A damaged file is an
 // error.
 func (s *peerFile) load() (map[string]string, error) {
-	if s.file == "" {
-		return nil, nil
-	}
-	f, err := os.Open(s.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxPeerFile+1))
-	if err != nil {
+	var text []byte
+	if found, err := s.file.Load(&text); !found || err != nil {
 		return nil, err
 	}
 	peers, err := parsePeers(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.file, err)
+		return nil, fmt.Errorf("%s: %w", s.file.Name, err)
 	}
-	s.saved = text
 	return peers, nil
 }
 
@@ -135,29 +88,16 @@ func parsePeers(text []byte) (map[string]string, error) {
 
 // save writes the file unless it has this content already.
 func (s *peerFile) save(peers map[string]string) error {
-	if s.file == "" {
-		return nil
-	}
 	text := []byte(peerFileHeader)
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		text = append(text, name+" "+peers[name]+"\n"...)
 	}
-	if bytes.Equal(text, s.saved) {
-		return nil
-	}
-	err := os.MkdirAll(filepath.Dir(s.file), 0o755)
-	if err == nil {
-		err = disk.Replace(disk.OS(), s.file, text)
-	}
-	if err == nil {
-		s.saved = text
-	}
-	return err
+	return s.file.Save(text)
 }
 
 // loadPeers makes the nodes in the file lost members, which rejoin tries to reach.
 func (c *Cluster) loadPeers(s *peerFile) {
-	peers, err := withTimeout(s, s.load)
+	peers, err := disk.Within(context.Background(), s.turn, diskTime, s.load)
 	if err != nil {
 		c.log.Warn("cannot read the addresses of other edges from cluster.state_dir", "error", err)
 	}
@@ -198,7 +138,10 @@ func (c *Cluster) savePeers(s *peerFile) {
 			peers[m.name] = entryOf(m.gossip, m.autoscaled)
 		}
 	}
-	_, err := withTimeout(s, func() (struct{}, error) { return struct{}{}, s.save(peers) })
+	err := disk.ErrHangs
+	if !s.turn.Taken() { // else an earlier call hangs, and each round would wait for it
+		_, err = disk.Within(context.Background(), s.turn, diskTime, func() (any, error) { return nil, s.save(peers) })
+	}
 	if err != nil && !s.failing {
 		c.log.Warn("cannot save the addresses of other edges, check that cluster.state_dir is writable", "error", err)
 	}
