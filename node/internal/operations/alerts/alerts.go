@@ -20,6 +20,7 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/internal/transport/outside"
 	"weir/node/config"
 	"weir/node/operations/status"
@@ -56,8 +57,9 @@ type Options struct {
 type Announcer struct {
 	o       Options
 	metrics *metrics
-	changed chan struct{} // wakes what writes the file
-	past    *past         // an edge's stays empty
+	file    disk.StateFile[saved]
+	saver   *disk.Saver // writes apart from the rest, so that a disk which hangs delays no message
+	past    *past       // an edge's stays empty
 
 	mu        sync.Mutex // guards the rest
 	election  election
@@ -65,7 +67,6 @@ type Announcer struct {
 	outboxes  []*outbox
 	restored  map[string][]*message // from the file, by the IDs of their targets, until the targets are known
 	heartbeat heartbeat
-	unsaved   error
 }
 
 // New returns an Announcer that has read its file. One that cannot be read does not keep the node from starting.
@@ -73,7 +74,9 @@ func New(o Options) *Announcer {
 	if o.deliver == nil {
 		o.deliver, o.request = deliver, requestHeartbeat
 	}
-	a := &Announcer{o: o, changed: make(chan struct{}, 1), election: newElection(), tracker: newTracker(), past: newPast(o.PastFile)}
+	a := &Announcer{o: o, election: newElection(), tracker: newTracker(), past: newPast(o.PastFile)}
+	a.file = disk.StateFile[saved]{Name: o.File, DirMode: 0o750, Shared: true}
+	a.saver = disk.NewSaver(o.File, a.write)
 	a.metrics = newMetrics(o.Registerer, a)
 	if err := a.load(); err != nil {
 		o.Log.Warn("cannot read which problems were announced: those that last are sent again", "file", o.File, "error", err)
@@ -87,7 +90,7 @@ func New(o Options) *Announcer {
 // Run sends alerts until ctx is done.
 func (a *Announcer) Run(ctx context.Context) error {
 	var running sync.WaitGroup
-	running.Go(func() { a.keepSaved(ctx) })
+	running.Go(func() { _ = a.saver.Run(ctx) }) // it never fails
 	running.Go(func() { a.past.keepSaved(ctx) })
 	running.Go(func() { a.watch(ctx) })
 	for range loop.OnBeat(ctx, tick) {
@@ -100,8 +103,8 @@ func (a *Announcer) Run(ctx context.Context) error {
 		a.beat(ctx, &running, cfg.Heartbeat)
 	}
 	running.Wait()
-	a.save() // a delivery may have ended last
-	a.past.save()
+	_ = a.saver.Save() // a delivery may have ended last; Warnings has the errors
+	_ = a.past.saver.Save()
 	return nil
 }
 
@@ -221,7 +224,7 @@ func (a *Announcer) fates(ctx context.Context, now time.Time) map[string]string 
 
 // Warnings says which targets do not take their messages, and what cannot be saved.
 func (a *Announcer) Warnings() (all problem.List) {
-	if err := a.past.failure(); err != nil {
+	if err := a.past.saver.Err(); err != nil {
 		all = append(all, problem.Newf(problem.PastProblemsUnsaved, "", "after a restart, reports would lack recent problems: %v", err))
 	}
 	a.mu.Lock()
@@ -236,8 +239,8 @@ func (a *Announcer) Warnings() (all problem.List) {
 		all = append(all, problem.Newf(problem.HeartbeatUndelivered, "",
 			"the heartbeat does not reach its monitor: %v (%s)", a.heartbeat.err, config.HeartbeatKey))
 	}
-	if a.unsaved != nil {
-		all = append(all, problem.Newf(problem.AlertsUnsaved, "", "a restart would repeat or lose alerts: %v", a.unsaved))
+	if err := a.saver.Err(); err != nil {
+		all = append(all, problem.Newf(problem.AlertsUnsaved, "", "a restart would repeat or lose alerts: %v", err))
 	}
 	return all
 }

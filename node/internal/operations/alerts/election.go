@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"time"
-
-	"weir/internal/base/loop"
 )
 
 const (
@@ -99,7 +97,7 @@ func (a *Announcer) Hear(text json.RawMessage) error {
 	defer a.mu.Unlock()
 	a.election.hear(n.candidate)
 	if a.tracker.merge(n.history) {
-		loop.Wake(a.changed)
+		a.saver.Wake()
 	}
 	return nil
 }

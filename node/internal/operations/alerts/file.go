@@ -1,17 +1,9 @@
 package alerts
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"time"
-
-	"weir/internal/storage/disk"
 )
 
 // saved is the content of [Options.File].
@@ -21,15 +13,8 @@ type saved struct {
 }
 
 func (a *Announcer) load() error {
-	text, err := os.ReadFile(a.o.File)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	var s saved
-	if err == nil {
-		err = json.Unmarshal(text, &s)
-	}
-	if err != nil {
+	if found, err := a.file.Load(&s); !found || err != nil {
 		return err
 	}
 	a.tracker.merge(s.history)
@@ -40,25 +25,8 @@ func (a *Announcer) load() error {
 	return nil
 }
 
-// keepSaved writes the file after each change, apart from the rest, so that a disk which hangs delays no message.
-func (a *Announcer) keepSaved(ctx context.Context) {
-	var retry <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-a.changed:
-		case <-retry:
-		}
-		retry = nil
-		if !a.save() {
-			retry = time.After(lookEvery)
-		}
-	}
-}
-
-// save reports whether the file is up to date. A node that has never had anything to keep makes none.
-func (a *Announcer) save() bool {
+// write saves the file. A node that has never had anything to keep makes none.
+func (a *Announcer) write() error {
 	a.mu.Lock()
 	s := saved{a.tracker.history, map[string][]*message{}}
 	s.Entries = maps.Clone(s.Entries)
@@ -69,29 +37,10 @@ func (a *Announcer) save() bool {
 		}
 	}
 	a.mu.Unlock()
-	err := s.write(a.o.File)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.unsaved = err
-	return err == nil
-}
-
-func (s saved) write(file string) error {
-	if len(s.Entries)+len(s.Unsent) == 0 || file == "" {
-		if _, err := os.Stat(file); err != nil {
+	if len(s.Entries)+len(s.Unsent) == 0 {
+		if _, err := os.Stat(a.file.Name); err != nil {
 			return nil
 		}
 	}
-	return writeJSON(file, s)
-}
-
-func writeJSON(file string, content any) error {
-	text, err := json.Marshal(content)
-	if err != nil {
-		return err
-	}
-	if err := disk.OS().MkdirAll(filepath.Dir(file)); err != nil {
-		return err
-	}
-	return disk.ReplaceShared(disk.Private(), file, text)
+	return a.file.Save(s)
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/internal/base/backoff"
-	"weir/internal/base/loop"
 	"weir/node/config"
 )
 
@@ -61,7 +60,7 @@ func (a *Announcer) enqueue(b *outbox, m *message) {
 	}
 	b.queue = append(slices.Clip(b.queue), m)
 	b.retry = time.Time{} // news do not wait for the backoff
-	loop.Wake(a.changed)
+	a.saver.Wake()
 }
 
 // flush starts to send the oldest message of each target that is not busy. So none gets more than one in a tick, which is
@@ -93,7 +92,7 @@ func (a *Announcer) send(ctx context.Context, b *outbox, m *message) {
 	b.sending = false
 	if err == nil || isFinal {
 		b.remove(func(other *message) bool { return other == m })
-		loop.Wake(a.changed)
+		a.saver.Wake()
 	}
 	a.attempted(b, err, pause)
 }
@@ -126,7 +125,7 @@ func (a *Announcer) attempted(b *outbox, err error, pause time.Duration) {
 	if err == nil {
 		a.metrics.messages.WithLabelValues(sent).Inc()
 		b.err, b.wait, b.retry = nil, 0, time.Time{}
-		loop.Wake(a.changed)
+		a.saver.Wake()
 		return
 	}
 	a.metrics.messages.WithLabelValues(failed).Inc()

@@ -3,11 +3,8 @@ package alerts
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"sync"
@@ -15,6 +12,7 @@ import (
 
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 )
 
 const (
@@ -30,19 +28,19 @@ const (
 
 // A past keeps an origin's chronicle in a file, and the same as those of the other origins.
 type past struct {
-	file  string
-	began chan struct{} // wakes what writes the file
-	saved int           // the chronicle's changes that the file has; only that uses it
+	file  disk.StateFile[spellList]
+	saver *disk.Saver
+	saved int // the chronicle's changes that the file has; only write uses it
 
 	mu        sync.Mutex // guards the rest
 	chronicle *chronicle
 	election  election  // of the origin that looks, with or without alerts
 	differed  time.Time // when it began to tell all spells
-	unsaved   error
 }
 
 func newPast(file string) *past {
-	p := &past{file: file, began: make(chan struct{}, 1), chronicle: newChronicle(), election: newElection()}
+	p := &past{file: disk.StateFile[spellList]{Name: file, DirMode: 0o750, Shared: true}, chronicle: newChronicle(), election: newElection()}
+	p.saver = disk.NewSaver(file, p.write)
 	p.election.stand(true)
 	return p
 }
@@ -58,7 +56,7 @@ func (p *past) see(now time.Time, sightings []spell) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.chronicle.see(now, sightings) {
-		loop.Wake(p.began)
+		p.saver.Wake()
 	}
 }
 
@@ -90,7 +88,7 @@ func (p *past) hear(n *pastNote) {
 	defer p.mu.Unlock()
 	p.election.hear(n.candidate)
 	if p.chronicle.merge(now, n.Spells) {
-		loop.Wake(p.began)
+		p.saver.Wake()
 	}
 	if p.chronicle.sum(n.Before) != n.Sum && now.Sub(p.differed) >= tellAllEvery {
 		p.differed = now
@@ -103,15 +101,8 @@ type spellList struct {
 }
 
 func (p *past) load() error {
-	text, err := os.ReadFile(p.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	var list spellList
-	if err == nil {
-		err = json.Unmarshal(text, &list)
-	}
-	if err != nil {
+	if found, err := p.file.Load(&list); !found || err != nil {
 		return err
 	}
 	p.mu.Lock()
@@ -122,47 +113,31 @@ func (p *past) load() error {
 
 // keepSaved writes the file until ctx is done.
 func (p *past) keepSaved(ctx context.Context) {
-	for wait := saveEvery; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-p.began:
-		case <-time.After(wait):
-		}
-		wait = saveEvery
-		if !p.save() {
-			wait = recordEvery
-		}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { _ = p.saver.Run(ctx) }) // it never fails
+	for range loop.OnBeat(ctx, saveEvery) {
+		p.saver.Wake()
 	}
 }
 
-// save reports whether the file is up to date.
-func (p *past) save() bool {
+func (p *past) write() error {
 	p.mu.Lock()
 	changes := p.chronicle.changes
 	p.mu.Unlock()
-	if changes == p.saved || p.file == "" {
-		return true
+	if changes == p.saved || p.file.Name == "" {
+		return nil
 	}
 	_ = p.load() // during an upgrade the former process writes it too. New has warned if it cannot be read
 	p.mu.Lock()
 	changes = p.chronicle.changes
 	list := spellList{p.chronicle.those(func(spell) bool { return true })}
 	p.mu.Unlock()
-	err := writeJSON(p.file, list)
+	err := p.file.Save(list)
 	if err == nil {
 		p.saved = changes
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.unsaved = err
-	return err == nil
-}
-
-func (p *past) failure() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.unsaved
+	return err
 }
 
 // Past returns what an origin knows of the problems between two times, for [JoinPasts].
