@@ -14,14 +14,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/config"
 	"weir/node/internal/control/operators"
-	"weir/node/internal/operations/health"
 	"weir/node/internal/operations/journal"
 	"weir/node/operations/admin"
 	"weir/node/system/listen"
@@ -111,7 +108,7 @@ func (d exposure) viewersURL(v *viewerListeners, host string) string {
 }
 
 // describePublishers adds where publishers reach a node.
-func (n *Node) describePublishers(d exposure, u *api.PublicURLs, host string) {
+func (n *coreNode) describePublishers(d exposure, u *api.PublicURLs, host string) {
 	a := &n.addrs
 	u.RTMP, u.RTMPS = d.listenerURL("rtmp", a.RTMP, host), d.listenerURL("rtmps", a.RTMPS, host)
 	u.SRT, u.HTTP = d.listenerURL("srt", a.SRT, host), d.listenerURL("http", a.Ingest, host)
@@ -132,12 +129,13 @@ type adminPart struct {
 	accounts     *operators.Accounts // nil: the node has no records of the service
 }
 
-// serveAdmin says what the admin listener serves.
-func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure, viewers *viewerListeners) error {
-	a := &n.admin
-	a.exposure, a.viewers = d, viewers
+// serveAdmin makes the services that every node has, and has the admin listener serve them beside the role's.
+func (n *coreNode) serveAdmin(r role, control controls) error {
+	o, d, a := r.admin, r.exposure, &n.admin
+	a.exposure, a.viewers, n.control = d, r.viewers, control
+	o.Reload = func() (any, error) { return control.reload() }
 	var c changes
-	if err := n.prepareAdmin(&c, d().admin, reg); err != nil {
+	if err := n.prepareAdmin(&c, d().admin); err != nil {
 		return err
 	}
 	c.commit()
@@ -150,10 +148,10 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 		return nil
 	})
 	o.Access, o.TLS, o.Site = func() admin.Access { return d().access() }, a.tlsConfig, a.site
-	o.Metrics, o.Registerer, o.Log, o.Observe = reg, reg, n.log, a.observe
+	o.Metrics, o.Registerer, o.Log, o.Observe = n.registry, n.registry, n.log, a.observe
 	n.keepSecrets(&o)
 	n.followSettings()
-	if err := n.openMember(&o); err != nil {
+	if err := n.openMember(&o, r.drain); err != nil {
 		return err
 	}
 	o.Credential = a.credential
@@ -170,7 +168,7 @@ func (n *Node) serveAdmin(o admin.Options, reg health.Metrics, d func() exposure
 }
 
 // prepareAdmin gets the admin listener's own certificate ready.
-func (n *Node) prepareAdmin(c *changes, cfg *config.Admin, reg prometheus.Registerer) error {
+func (n *coreNode) prepareAdmin(c *changes, cfg *config.Admin) error {
 	if cfg.TLS.CertFile == "" {
 		return nil
 	}
@@ -182,7 +180,7 @@ func (n *Node) prepareAdmin(c *changes, cfg *config.Admin, reg prometheus.Regist
 		}
 		return err
 	}
-	own, err := listen.NewCertificates(listen.CertificateOptions{Files: files, Load: loadCertificate, Log: n.log.With("listener", "admin"), Registerer: reg})
+	own, err := listen.NewCertificates(listen.CertificateOptions{Files: files, Load: loadCertificate, Log: n.log.With("listener", "admin"), Registerer: n.registry})
 	n.admin.certificates.Store(own) // before the config that turns TLS on is in force
 	return err
 }
@@ -207,7 +205,10 @@ func (n *Node) LoginLink() (link string, expires time.Time, err error) {
 }
 
 // LoginCode returns a new code, always with a URL.
-func (n *Node) LoginCode() (api.LoginCode, error) {
+func (n *Node) LoginCode() (api.LoginCode, error) { return n.core.loginCode() }
+
+// loginCode returns a new code, always with a URL.
+func (n *coreNode) loginCode() (api.LoginCode, error) {
 	code, err := n.admin.server.LoginCode()
 	if err == nil {
 		code.URL = cmp.Or(code.URL, config.LocalURL(n.addrs.Admin)+api.LoginFragment+code.Code)
@@ -241,7 +242,7 @@ func (a *adminPart) site() string {
 }
 
 // openChanges returns the part of an origin or an encoder, with the list of the changes that operators make there.
-func (n *Node) openChanges(name string, store journal.Store, describe func(*api.Node, string)) admin.Part {
+func (n *coreNode) openChanges(name string, store journal.Store, describe func(*api.Node, string)) admin.Part {
 	p := admin.Part{Name: name, Node: name, Changes: admin.NewChanges(store, n.log), Describe: describe}
 	if host, err := os.Hostname(); err == nil {
 		p.Node += " on " + host
@@ -255,7 +256,7 @@ func (b *encodeNode) part() admin.Part {
 	var store journal.Store
 	if b.database != nil {
 		store = journal.InRecords(b.database, records.ChangeKind)
-	} else if file := b.o.Config.ChannelsFile(true); file != "" {
+	} else if file := b.first.ChannelsFile(true); file != "" {
 		store = journal.InFile(file + ".changes.jsonl")
 	}
 	return b.openChanges(api.PartEncoder, store, func(n *api.Node, host string) { b.describePublishers(originExposure(b.live.get()), &n.URLs, host) })

@@ -61,7 +61,7 @@ func TestLinksInACluster(t *testing.T) {
 	}
 	e1 := join("edge1")
 	e2 := join("edge2", e1.Addrs().Gossip)
-	eventually(t, "the edges find each other", func() bool { return len(e1.edge.reporter.Peers()) == 1 && len(e2.edge.reporter.Peers()) == 1 })
+	eventually(t, "the edges find each other", func() bool { return len(e1.edge.parts().Peers()) == 1 && len(e2.edge.parts().Peers()) == 1 })
 	plays := func(url string, want int) {
 		t.Helper()
 		if got, text := ask(t, "GET", strings.Replace(url, "https://tv.example.com", "http://"+e2.Addrs().Viewers, 1)); got != want {

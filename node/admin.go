@@ -17,13 +17,13 @@ import (
 
 // openAdmin opens the admin listener. It comes before all other parts, and so is the first to be served and the last
 // to close: a start or a stop that hangs can be observed.
-func (n *Node) openAdmin(address string) (err error) {
-	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Sockets: n.restart.sockets, Log: n.log}); err != nil {
+func (n *coreNode) openAdmin(address string) (err error) {
+	if n.admin.listener, err = listen.Open(listen.Options{Key: "admin.listen", Address: address, Sockets: n.sockets, Log: n.log}); err != nil {
 		return err
 	}
 	var ln listener = n.admin.listener
-	if n.Restarted() {
-		ln = afterStart{n.admin.listener, n.up, make(chan struct{})}
+	if n.sockets.Inherited() {
+		ln = afterStart{n.admin.listener, n.state.Up(), make(chan struct{})}
 	}
 	n.life.serve("admin listener", ln)
 	n.addrs.Admin = n.admin.listener.Addr()
@@ -33,7 +33,7 @@ func (n *Node) openAdmin(address string) (err error) {
 
 // issueCredential lets the commands of root and of the node's user read without a token. Its socket closes before the admin
 // listener does, so that the next node on that address finds the name free.
-func (n *Node) issueCredential() {
+func (n *coreNode) issueCredential() {
 	issuer, err := localauth.Listen(n.addrs.Admin)
 	if err != nil {
 		n.log.Warn("commands need --admin-token for this node, even on its machine", "error", err)
@@ -49,7 +49,6 @@ func (e *edgeNode) adminOptions() admin.Options {
 	return admin.Options{
 		Config: func() []byte { return e.live.get().Effective() },
 		Status: e.status,
-		Reload: func() (any, error) { return e.Reload() },
 		Debug: map[string]func() any{
 			"cache":    func() any { return e.cache.Stats() },
 			"cluster":  e.reporter.Members,
@@ -68,7 +67,7 @@ func (e *edgeNode) adminOptions() admin.Options {
 		FindLinks: e.edge.IdentifyOrigins,
 		Edge:      e.report,
 		Linking:   e.linking(),
-		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
+		Page: admin.Page{Name: e.name, Version: e.version, Media: web.HandlerFunc(e.fetchMedia),
 			Licensers:  func() []string { return e.live.get().Player.LicenceOrigins },
 			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" || e.edge.LimitsTitles() }},
 		Tokens: e.signer,
@@ -132,7 +131,7 @@ func (e *edgeNode) status() admin.Status {
 	s.Problems = append(s.Problems, e.cdns.Warnings()...)
 	s.Problems = append(s.Problems, e.revocations.Warnings()...)
 	s.Problems = append(s.Problems, e.drained.Warnings()...)
-	s = e.Node.status(e.viewers.status(s))
+	s = e.coreNode.status(e.viewers.status(s))
 	if len(s.Reasons) == 1 && e.reporter.IsNeeded() { // the drain is the only reason
 		s.Needed = true
 		s.Reasons = append(s.Reasons, "needed: no other edge can take its viewers, so load balancers still send them here")

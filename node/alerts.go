@@ -19,7 +19,7 @@ import (
 
 // sendAlerts has an origin announce the service's problems, and an edge the death of all origins. It returns what the node
 // tells other origins; nil: it is none.
-func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
+func (n *coreNode) sendAlerts(o *admin.Options) reports.Alerts {
 	origin := cmp.Or(o.Origin, o)
 	options := alerts.Options{Name: n.machineName, File: besideSettings(n.settings.File(), "alerts.json"), Log: n.log, Registerer: o.Registerer,
 		Config: func() config.Alerts {
@@ -54,7 +54,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	return a
 }
 
-func (n *Node) alertsInForce() config.Alerts {
+func (n *coreNode) alertsInForce() config.Alerts {
 	_, loaded := n.settings.layers.Configs()
 	return config.AlertsOf(loaded)
 }
@@ -68,12 +68,12 @@ func besideSettings(settings, name string) string {
 }
 
 // findProblems asks the node's own admin listener what weir status would.
-func (n *Node) findProblems(ctx context.Context) ([]status.Finding, bool) {
+func (n *coreNode) findProblems(ctx context.Context) ([]status.Finding, bool) {
 	return status.Find(ctx, n.ownClient())
 }
 
 // ownClient returns a client of the node's own admin listener.
-func (n *Node) ownClient() *api.Client {
+func (n *coreNode) ownClient() *api.Client {
 	client, err := api.New(api.Options{URL: "http://localhost", Timeout: 8 * time.Second, Transport: n.admin.server})
 	if err != nil {
 		panic("BUG: " + err.Error())
@@ -82,7 +82,7 @@ func (n *Node) ownClient() *api.Client {
 }
 
 // pastProblems returns those that the service had between two times, in the order in which they began.
-func (n *Node) pastProblems(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error) {
+func (n *coreNode) pastProblems(ctx context.Context, from, to time.Time) ([]api.ReportProblem, error) {
 	pasts, err := n.reports.exchange.Pasts(ctx, from, to)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (n *Node) pastProblems(ctx context.Context, from, to time.Time) ([]api.Repo
 }
 
 // originsByName returns an edge's origins by the names of their machines, or else by their hosts.
-func (n *Node) originsByName() map[string]web.Handler {
+func (n *coreNode) originsByName() map[string]web.Handler {
 	var joined api.Membership
 	if n.member != nil {
 		joined, _ = n.member.Service.List(context.Background()) // on an edge it reads no store, and so does not fail
@@ -112,7 +112,7 @@ func (n *Node) originsByName() map[string]web.Handler {
 }
 
 // speaksForCluster reports whether this is the one edge of its cluster that says when no origin responds.
-func (n *Node) speaksForCluster() bool {
+func (n *coreNode) speaksForCluster() bool {
 	c := n.seat.Cluster()
 	if c == nil {
 		return true

@@ -23,7 +23,7 @@ func (e *edgeNode) openCDNs(cfg *config.Edge) error {
 		Audience:  func() []audience.CDN { return e.audience.Snapshot().CDNs },
 		Totals:    func() map[string]cdn.Totals { return cdnTotals(e.census, time.Now()) }, // made below; not called before Run
 		PublicURL: func() string { return e.live.get().PublicURL },
-		Log:       e.log, Registerer: e.o.Registry})
+		Log:       e.log, Registerer: e.registry})
 	commit, err := e.cdns.Prepare(providersOf(cfg))
 	if err == nil {
 		commit()

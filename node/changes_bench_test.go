@@ -42,19 +42,20 @@ func operateBeside(b *testing.B, cfg *config.Origin, others int) {
 			b.Fatal(err)
 		}
 	}
-	o, err := newOrigin(Options[config.Origin]{Config: cfg})
+	o, err := NewOrigin(Options[config.Origin]{Config: cfg})
 	must(o, err)
-	start(b, o.Node, &record{}, nil)
+	start(b, o, &record{}, nil)
 	c, err := api.New(api.Options{URL: "http://" + o.Addrs().Admin, Token: adminToken})
 	must(c, err)
-	eventually(b, "the node is in its fleet", func() bool { return o.lineup.Fleet == nil || o.lineup.Fleet.Lineup().Room > 0 })
+	f := o.origin.parts().Others.fleet
+	eventually(b, "the node is in its fleet", func() bool { return f == nil || f.Lineup().Room > 0 })
 	var list api.ImportRequest
 	for i := range others {
 		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
 	}
 	must(c.Import(b.Context(), list))
-	eventually(b, "FFmpeg is found", func() bool { return o.channels.transcoder.Encoder() != nil })
-	e := o.channels.transcoder.Encoder()
+	eventually(b, "FFmpeg is found", func() bool { return o.origin.parts().Transcoder.Encoder() != nil })
+	e := o.origin.parts().Transcoder.Encoder()
 	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			b.Fatal("the encoder has not received the channels")

@@ -166,31 +166,32 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	cfg := originConfig()
 	cfg.Ingest.MaxChannels = 1000
-	o, err := newOrigin(Options[config.Origin]{Config: cfg})
+	o, err := NewOrigin(Options[config.Origin]{Config: cfg})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer o.Close()
+	parts := o.origin.parts()
 	all := map[string]json.RawMessage{}
 	for i := range 3*relistAtOnce + 1 {
 		all[fmt.Sprint("c", i)] = []byte(`{"input": "http://127.0.0.1:9/"}`)
 	}
-	if err := o.lineup.Added.DefineAll(all); err != nil {
+	if err := parts.Added.DefineAll(all); err != nil {
 		t.Fatal(err)
 	}
-	o.catalog.served.TakeChanges()
-	next := *o.live.get()
+	parts.Catalog.TakeChanges()
+	next := *o.origin.inForce().get()
 	next.Channels.Defaults.Description = "New"
-	o.live.current.Store(&next)
+	o.origin.inForce().start(&next)
 
-	listing, _ := o.catalog.served.Listings() // it shows later changes, and does not look for them
+	listing, _ := parts.Catalog.Listings() // it shows later changes, and does not look for them
 	lacking := func() int {
-		return len(slices.DeleteFunc(o.lineup.Added.Names(), func(name string) bool { return listing(name).Description == "New" }))
+		return len(slices.DeleteFunc(parts.Added.Names(), func(name string) bool { return listing(name).Description == "New" }))
 	}
 	if n := len(all) - lacking(); n != relistAtOnce {
 		t.Errorf("a request has waited for %d channels", n)
 	}
-	go o.catalog.clearBacklog(t.Context())
+	go parts.Feed.clearBacklog(t.Context())
 	eventually(t, "the others follow without a request", func() bool { return lacking() == 0 })
 }
 

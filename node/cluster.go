@@ -94,11 +94,11 @@ func (e *edgeNode) updateMember(member *cluster.Cluster, cfg *config.Cluster) {
 // prepareGossip returns the edge's membership, and the socket for the other edges.
 func (e *edgeNode) prepareGossip(c *changes, cfg *config.Edge) (*cluster.Cluster, *listen.Port, error) {
 	life := e.gossipSlot.prepare(c)
-	ln, err := openPort(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Sockets: e.restart.sockets, Log: e.log}, tunnelOf(e.transport, membership.Peers))
+	ln, err := openPort(life, listen.Options{Key: "cluster.peers", Address: cfg.Cluster.Peers, Sockets: e.sockets, Log: e.log}, tunnelOf(e.transport, membership.Peers))
 	if err != nil {
 		return nil, nil, err
 	}
-	metrics := tentativeMetrics(e.o.Registry)
+	metrics := tentativeMetrics(e.registry)
 	o := e.clusterOptions(cfg, ln.Addr())
 	o.Registerer = metrics
 	member, err := cluster.New(o)
@@ -123,7 +123,7 @@ func (e *edgeNode) clusterOptions(cfg *config.Edge, peers string) cluster.Option
 		Public: cfg.Steering.Public, Zone: c.Zone, Shield: c.Shield, Weight: c.Weight, Ramp: c.Ramp,
 		Ready: func() bool { // to own keys; not called before Run
 			up, _ := e.edge.OriginsUp()
-			return e.Ready() && up > 0
+			return e.state.Ready() && up > 0
 		},
 		Dial:        e.dialer.dialPeer,
 		ApplyRecord: e.records.apply,
@@ -143,7 +143,7 @@ func (e *edgeNode) preparePeers(c *changes, cfg *config.Edge, member *cluster.Cl
 	table, steering := e.openSteering(life, cfg, member)
 	life.background("revocations of others", func(ctx context.Context) error { return e.revoker.Pull(ctx, member) })
 	server := wire.FastOptions{
-		Handler: e.peerHandler(), Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
+		Handler: e.peerHandler(), Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,
 		MaxHeader: web.MaxPath, // more than a viewer may send: another edge encodes the viewer's path, and adds a proof of membership
 	}

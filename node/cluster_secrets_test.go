@@ -12,7 +12,7 @@ import (
 func TestReloadChangesClusterSecrets(t *testing.T) {
 	cfg := edgeConfig("http://127.0.0.1:1")
 	cfg.Cluster.Secret = "a secret for tests only"
-	b, err := newEdge(Options[config.Edge]{Config: cfg})
+	b, err := NewEdge(Options[config.Edge]{Config: cfg})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,13 +21,13 @@ func TestReloadChangesClusterSecrets(t *testing.T) {
 		t.Helper()
 		next := *cfg
 		next.Cluster.Secret, next.Cluster.Accept = secret, accept
-		b.settings.layers.(*layered[config.Edge]).reread = func() (*config.Edge, error) { return &next, nil }
+		b.core.settings.layers.(*layered[config.Edge]).reread = func() (*config.Edge, error) { return &next, nil }
 		if _, err := b.Reload(); err != nil {
 			t.Fatal(err)
 		}
-		return b.seat.Cluster().Keys().Keys
+		return b.core.seat.Cluster().Keys().Keys
 	}
-	first := b.seat.Cluster().Keys().Keys
+	first := b.core.seat.Cluster().Keys().Keys
 	both := apply("a secret for tests only", "another secret for tests")
 	turned := apply("another secret for tests", "a secret for tests only")
 	last := apply("another secret for tests")

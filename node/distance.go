@@ -15,7 +15,7 @@ func (e *edgeNode) avoidStallsAtADistance(o *edge.Options) {
 	if e.transport.IsJoined() && e.dialer.local == "" {
 		e.life.background("spare connections", e.keepSpareConnections)
 	}
-	exportTooFar(e.o.Registry, e.transport.TooFarForLowLatency)
+	exportTooFar(e.registry, e.transport.TooFarForLowLatency)
 }
 
 // slowPath returns a warning if live media reach the edge more slowly than they play.

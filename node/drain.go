@@ -29,14 +29,13 @@ const meetWithin = time.Second
 // openDrain has the edge follow its drains. It is called after serveViewers, so that it stops before the listeners.
 func (e *edgeNode) openDrain(cfg *config.Edge) error {
 	e.drained = drain.OpenMemory(drain.MemoryOptions{File: cfg.StateFile(drain.FileName), Apply: e.reporter.SetDrained, Log: e.log,
-		Carry: func(state func() []byte) []byte { return e.restart.sockets.Carry("drain", state) }})
+		Carry: func(state func() []byte) []byte { return e.sockets.Carry("drain", state) }})
 	e.life.background("memory of the drain", e.drained.Run)
 	if e.drained.IsDrained() {
 		e.startDrained()
 	}
-	e.awaitViewers = e.awaitEmpty
 	e.membership.edges = e.members()
-	export := exportRemaining(e.o.Registry)
+	export := exportRemaining(e.registry)
 	e.life.background("drain", func(ctx context.Context) error {
 		e.followDrains(ctx, export)
 		return nil
@@ -106,7 +105,7 @@ func (e *edgeNode) followDrains(ctx context.Context, export func(api.Remaining))
 		if began.IsZero() {
 			began = now
 		}
-		if reconnected || r.Playlists == 0 || now.Sub(began) < e.drain().Delay {
+		if reconnected || r.Playlists == 0 || now.Sub(began) < e.live.get().Drain.Delay {
 			continue
 		}
 		reconnected = true
@@ -118,8 +117,8 @@ func (e *edgeNode) followDrains(ctx context.Context, export func(api.Remaining))
 
 // closeIdleConnections replaces the servers for viewers, as a reload of limits does. Responses run on for as long as they take.
 func (e *edgeNode) closeIdleConnections() error {
-	e.live.mu.Lock()
-	defer e.live.mu.Unlock()
+	e.live.Lock()
+	defer e.live.Unlock()
 	var c changes
 	var failures []error
 	for _, v := range e.allViewers() {
@@ -131,7 +130,7 @@ func (e *edgeNode) closeIdleConnections() error {
 
 // awaitEmpty has a stopping edge serve on until it is empty, for drain.wait at most.
 func (e *edgeNode) awaitEmpty() {
-	wait := e.drain().WaitOf(e.isAutoscaled())
+	wait := e.live.get().Drain.WaitOf(e.isAutoscaled())
 	if wait == 0 {
 		return
 	}

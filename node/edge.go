@@ -15,13 +15,18 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cdn"
 	"weir/edge/census"
+	"weir/edge/cluster"
 	"weir/edge/hooks"
 	"weir/edge/keys"
 	"weir/edge/members"
 	"weir/edge/profiles"
 	"weir/edge/purge"
+	"weir/edge/report"
 	"weir/edge/streamlimit"
 	"weir/edge/subscribers"
+	"weir/internal/storage/disk"
+	"weir/internal/storage/records"
+	"weir/internal/transport/handover"
 	"weir/internal/transport/limit"
 	"weir/internal/transport/spool"
 	"weir/internal/transport/upstream"
@@ -39,17 +44,51 @@ const leaveTimeout = 2 * time.Second
 
 // NewEdge assembles an edge and opens its listeners; Run serves them.
 func NewEdge(o Options[config.Edge]) (*Node, error) {
-	e, err := newEdge(o)
+	n, err := newNode(&o)
 	if err != nil {
 		return nil, err
 	}
-	return e.Node, nil
+	if err := o.Config.Check(); err != nil && o.state == "" { // weir serve has checked it by its own rules
+		return nil, err
+	}
+	if o.Config.Upstreams() == 0 {
+		return nil, errors.New("origins: no origin is configured")
+	}
+	n.core.secrets.ledger, err = OpenLedger(nil, o.Config)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.core.openAdmin(o.Config.Admin.Listen); err != nil {
+		return nil, err
+	}
+	layers := openLayers(n, &o, false)
+	n.edge, err = newEdgeNode(n.core, edgeNodeOptions{Config: o.Config, Generated: o.Generated, diskPatience: o.diskPatience, ledgerDisk: o.ledgerDisk})
+	if err == nil {
+		err = layers.govern(n, n.edge.inForce(), n.edge.role())
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	return n, nil
+}
+
+// edgeNodeOptions configure an edge.
+type edgeNodeOptions struct {
+	Config    *config.Edge
+	Generated *Generated // nil: the edge has only its real history
+
+	// These are nil unless the node has an origin too.
+	records  records.Store   // of that origin
+	handover *handover.Table // has its bodies
+
+	diskPatience time.Duration // for tests: how long the cache waits for its disk; 0: the default
+	ledgerDisk   disk.FS       // for tests: takes the ledger of purges; nil: the real one
 }
 
 // edgeNode assembles the parts of an edge, and changes them at a reload. The parts do not know it.
 type edgeNode struct {
-	*Node
-	o      Options[config.Edge]
+	*coreNode
+	o      edgeNodeOptions
 	live   live[config.Edge]
 	slab   *spool.Slab
 	dialer *dialer
@@ -93,52 +132,55 @@ type edgeNode struct {
 	links    *admin.Links
 }
 
-func newEdge(o Options[config.Edge]) (*edgeNode, error) {
-	n, err := newNode(&o)
-	if err != nil {
-		return nil, err
-	}
-	if err := o.Config.Check(); err != nil && o.state == "" { // weir serve has checked it by its own rules
-		return nil, err
-	}
-	if o.Config.Upstreams() == 0 {
-		return nil, errors.New("origins: no origin is configured")
-	}
-	n.secrets.ledger, err = OpenLedger(nil, o.Config)
-	if err != nil {
-		return nil, err
-	}
-	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
-		return nil, err
-	}
-	layers := openLayers(n, &o, false)
-	e, err := n.addEdge(o)
-	if err == nil {
-		layers.govern(n, &e.live.mu, e.live.stage)
+// newEdgeNode makes the parts of an edge in n. After an error the caller closes n.
+func newEdgeNode(n *coreNode, o edgeNodeOptions) (*edgeNode, error) {
+	e := &edgeNode{coreNode: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
+	e.live = live[config.Edge]{prepare: e.prepare, secrets: n.secrets.ledger.Edge, checkOpen: (*config.Edge).CheckOpen}
+	e.o.Config = e.live.start(o.Config)
+	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: n.registry, transport: n.transport}
+	if o.handover != nil {
+		e.dialer.local, e.dialer.handover = o.Config.Origins[0], o.handover
+	} else { // an origin in the node has the settings in its records
 		n.settings.follow = func(ctx context.Context) error {
 			return n.settings.FollowDirectories(ctx, e.edge.AnnouncedSettings, e.live.get)
 		}
-		err = n.serveAdmin(e.adminOptions(), o.Registry, e.exposure, e.viewers)
-	}
-	if err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	return e, nil
-}
-
-// addEdge makes the parts of an edge in n. After an error the caller closes n.
-func (n *Node) addEdge(o Options[config.Edge]) (*edgeNode, error) {
-	e := &edgeNode{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
-	e.live = live[config.Edge]{prepare: e.prepare, secrets: n.secrets.ledger.Edge, checkOpen: (*config.Edge).CheckOpen}
-	e.o.Config = e.live.start(o.Config)
-	e.refresh = e.live.refresh
-	e.drain = func() config.Drain { return e.live.get().Drain }
-	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.log, reg: o.Registry, transport: n.transport}
-	if o.handover != nil {
-		e.dialer.local, e.dialer.handover = o.Config.Origins[0], o.handover
 	}
 	n.limitHeap(e.slab)
 	return e, e.assemble(e.o.Config)
+}
+
+// inForce returns the edge's config, through which it is reloaded.
+func (e *edgeNode) inForce() *live[config.Edge] { return &e.live }
+
+// role returns what the edge gives its node. It is called once.
+func (e *edgeNode) role() role {
+	return role{admin: e.adminOptions(), exposure: e.exposure, viewers: e.viewers, drain: func() config.Drain { return e.live.get().Drain }}
+}
+
+// edgeParts are those of an edge that an origin in its node uses, or that tests of whole nodes inspect.
+type edgeParts struct {
+	Edge        *edge.Edge
+	Cache       *cache.Cache
+	Census      *census.Census
+	Countries   *keys.Countries
+	Verifier    *keys.Verifier
+	Subscribers *subscribers.Copy // nil: there are none
+	Profiles    *profiles.Service // likewise
+	Viewers     *viewerListeners
+	Report      func() *report.Reporter
+	Origins     func() []edge.Origin  // of the default route
+	Peers       func() []cluster.Peer // the other edges that are alive
+	PeerPort    func() *listen.Port   // nil: the edge is alone
+
+	// CheckDomain refuses a first domain whose ports this process cannot open.
+	CheckDomain func(now, next config.Domain) error
+}
+
+// parts returns the edge's parts.
+func (e *edgeNode) parts() edgeParts {
+	return edgeParts{Edge: e.edge, Cache: e.cache, Census: e.census, Countries: e.countries, Verifier: e.verifier,
+		Subscribers: e.subscribers, Profiles: e.profiles, Viewers: e.viewers, Report: e.viewersReporter,
+		Origins: e.origins.List, Peers: e.alivePeers, PeerPort: e.peerSocket.Load, CheckDomain: e.domain.checkPorts}
 }
 
 // assemble makes all parts, in the order that stopping reverses.
@@ -162,13 +204,12 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	}
 	e.life.onStop("viewers", e.finishViewers)
 	e.life.onStop("leave the cluster", e.leaveCluster)
-	e.restart.leaveCluster = e.leaveCluster
 	return nil
 }
 
 // listenOptions returns what all sockets for viewers have in common.
 func (e *edgeNode) listenOptions(cfg *config.Edge) listen.Options {
-	return listen.Options{SharePort: cfg.SharePort, Sockets: e.restart.sockets, Log: e.log}
+	return listen.Options{SharePort: cfg.SharePort, Sockets: e.sockets, Log: e.log}
 }
 
 func (e *edgeNode) openViewers(cfg *config.Edge) (err error) {
@@ -193,12 +234,12 @@ func (e *edgeNode) openCache(cfg *config.Edge) (err error) {
 	var judge func(cache.Query, *web.Response, web.Freshness) web.Freshness
 	if p := cfg.Playlists; p.Read {
 		o := awareOptions(&p)
-		o.Registerer = e.o.Registry
+		o.Registerer = e.registry
 		e.playlists = edge.NewAware(o)
 		judge = e.playlists.Judge
 	}
 	o := cacheOptions(cfg)
-	o.Slab, o.Judge, o.Registerer, o.Log = e.slab, judge, e.o.Registry, e.log
+	o.Slab, o.Judge, o.Registerer, o.Log = e.slab, judge, e.registry, e.log
 	if o.Disk != nil {
 		o.Disk.Patience = e.o.diskPatience
 	}
@@ -221,21 +262,21 @@ func (e *edgeNode) openTokens(cfg *config.Edge) (err error) {
 	if err != nil {
 		return err
 	}
-	e.revocations.Inherit(e.restart.sockets.Carry("revocations", e.revocations.Unsaved))
+	e.revocations.Inherit(e.sockets.Carry("revocations", e.revocations.Unsaved))
 	e.life.background("revocations", e.revocations.Run)
-	e.countries, err = keys.NewCountries(keys.CountriesOptions{File: cfg.Tokens.CountriesFile, Log: e.log, Registerer: e.o.Registry,
+	e.countries, err = keys.NewCountries(keys.CountriesOptions{File: cfg.Tokens.CountriesFile, Log: e.log, Registerer: e.registry,
 		Load: func(file string) (keys.CountryDatabase, error) { return config.LoadCountries(file) }})
 	if err != nil {
 		return err
 	}
 	e.life.background("countries", e.countries.Run)
-	e.verifier, err = keys.NewVerifier(keys.VerifierOptions{Settings: verifierSettingsOf(cfg), Revoked: &e.revocations.Set, Country: e.countries.Of, Log: e.log, Registerer: e.o.Registry})
+	e.verifier, err = keys.NewVerifier(keys.VerifierOptions{Settings: verifierSettingsOf(cfg), Revoked: &e.revocations.Set, Country: e.countries.Of, Log: e.log, Registerer: e.registry})
 	if err != nil {
 		return err
 	}
 	e.life.background("key sets", e.verifier.Run)
 	e.records = &clusterRecords{e.purges, e.revocations, e.log}
-	e.signer, err = keys.NewSigner(keys.SignerOptions{Settings: signerSettingsOf(cfg), Revoked: &e.revocations.Set, Log: e.log, Registerer: e.o.Registry})
+	e.signer, err = keys.NewSigner(keys.SignerOptions{Settings: signerSettingsOf(cfg), Revoked: &e.revocations.Set, Log: e.log, Registerer: e.registry})
 	return err
 }
 
@@ -245,7 +286,7 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 	if !h.On() {
 		return nil
 	}
-	o := hooks.Options{Timeout: h.Timeout, Edge: e.name, Log: e.log, Registerer: e.o.Registry}
+	o := hooks.Options{Timeout: h.Timeout, Edge: e.name, Log: e.log, Registerer: e.registry}
 	switch h.OnFailure {
 	case config.HookAllows:
 		o.OnFailure = hooks.AllowAll
@@ -279,10 +320,10 @@ func (e *edgeNode) openHooks(cfg *config.Edge) error {
 func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, machine: e.machine, members: e.seat.Alive,
 		uplink: e.openUplink(), ignoreMachine: ignoresMachine()}
-	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.seat.Keeper, Edges: e.seat.Alive, Log: e.log, Registerer: e.o.Registry,
+	e.streams = streamlimit.New(streamlimit.Options{Keeper: e.seat.Keeper, Edges: e.seat.Alive, Log: e.log, Registerer: e.registry,
 		RefuseNewest: func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }})
 	e.life.background("streams", e.streams.Run)
-	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Edges: e.seat.Alive, Registerer: e.o.Registry,
+	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Edges: e.seat.Alive, Registerer: e.registry,
 		HarmlessPaths: func() []string { return e.live.get().Log.HarmlessPaths }})
 	e.life.background("audience", e.audience.Run)
 	o := edgeOptions(cfg)
@@ -306,7 +347,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	o.CDNChecksViewers = func() bool { return e.live.get().CDN.ChecksViewers }
 	o.Countries, o.RightsFile = e.countries, cfg.StateFile("rights.json")
 	o.Log = e.log
-	o.Registerer = e.o.Registry
+	o.Registerer = e.registry
 	if e.playlists != nil {
 		o.MinRate = minRate(e.playlists.Rate, e.live.get)
 	}
@@ -334,7 +375,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 
 // openOperations makes what the operator's API uses.
 func (e *edgeNode) openOperations(cfg *config.Edge) error {
-	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.o.Version, Weight: cfg.Cluster.Weight,
+	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.version, Weight: cfg.Cluster.Weight,
 		Cluster: e.seat.Cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Intake: e.intake,
 		Remaining: e.remaining, Counted: e.counted.Load, Expendable: e.isExpendable, Log: e.log})
 	ledger := &edgeLedger{edge: e.name, records: e.records, seat: &e.seat, run: uint64(time.Now().UnixNano())}
@@ -359,7 +400,7 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 		}
 		return e.isExpendable(name)
 	}
-	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.o.Registry,
+	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.registry,
 		HistoryMax: int64(cfg.Viewers.HistoryMax), Autoscaled: mayVanish, KeysDir: cfg.StateFile("history-keys"),
 		Secrets:        func() []string { return historySecrets(e.live.get()) },
 		ClusterSecrets: func() []string { return censusSecrets(e.live.get()) }})
@@ -381,7 +422,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 		}
 	}
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
-	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer,
+	o := wire.FastOptions{Handler: e.player, Log: e.log, Registerer: e.registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer,
 		Streams: e.carried}
 	e.life.onStart(e.awaitServable)
 	e.serveDomain(o)
@@ -443,7 +484,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 	if _, err := e.origins.prepare(origins, new, config.RouteS3{}); err != nil {
 		return err
 	}
-	if err := e.prepareAdmin(c, &new.Admin.Admin, e.o.Registry); err != nil {
+	if err := e.prepareAdmin(c, &new.Admin.Admin); err != nil {
 		return err
 	}
 	if err := e.prepareRoutes(c, new); err != nil {
@@ -458,7 +499,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		e.edge.SetPublicKeys(new.DRM.Public || e.o.Config.Hooks.Authorize != "") // hooks change only with the process
 		e.setClusterSecrets(&new.Cluster)
 		e.setSubscribersSecrets(new)
-		setLogLevel(e.o.Level, new.Log)
+		e.setLogLevel(new.Log)
 	}, nil)
 	return nil
 }

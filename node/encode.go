@@ -43,28 +43,36 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL), or the database of their fleet")
 	}
 	layers := openLayers(n, &o, true)
-	b := &encodeNode{Node: n, o: o}
-	b.name = "encoder"
-	if b.secrets.ledger, err = OpenEncodersLedger(o.Config.ChannelsFile(true)); err != nil {
+	if n.core.secrets.ledger, err = OpenEncodersLedger(o.Config.ChannelsFile(true)); err != nil {
 		return nil, err
 	}
-	b.live = live[config.Origin]{prepare: b.prepare, secrets: b.secrets.ledger.Origin}
-	o.Config = b.live.start(o.Config)
-	b.refresh = b.live.refresh
-	b.secrets.parts = []string{api.PartEncoder}
-	b.secrets.held = append(b.secrets.held, func() []secrets.Held { return secrets.OfEncoder(b.live.get()) })
-	b.drain = func() config.Drain { return b.live.get().Drain }
-	if err := b.assemble(o.Config); err != nil {
+	var encoder *encodeNode
+	if err = n.core.openAdmin(o.Config.Admin.Listen); err == nil {
+		encoder, err = newEncodeNode(n.core, o.Config)
+	}
+	if err == nil {
+		err = layers.govern(n, encoder.inForce(), encoder.role())
+	}
+	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	layers.govern(n, &b.live.mu, b.live.stage)
 	return n, nil
+}
+
+// newEncodeNode makes the parts of an encoder in n. After an error the caller closes n.
+func newEncodeNode(n *coreNode, cfg *config.Origin) (*encodeNode, error) {
+	b := &encodeNode{coreNode: n, first: cfg}
+	b.name = "encoder"
+	b.live = live[config.Origin]{prepare: b.prepare, secrets: b.secrets.ledger.Origin}
+	b.secrets.parts = []string{api.PartEncoder}
+	b.secrets.held = append(b.secrets.held, func() []secrets.Held { return secrets.OfEncoder(b.live.get()) })
+	return b, b.assemble(b.live.start(cfg))
 }
 
 // encodeNode assembles the parts of an encoder, and changes them at a reload.
 type encodeNode struct {
-	*Node
-	o          Options[config.Origin]
+	*coreNode
+	first      *config.Origin // the config that the parts are made of
 	live       live[config.Origin]
 	publishers publishers.Keys
 	lineup     *channels.Lineup
@@ -76,9 +84,6 @@ type encodeNode struct {
 }
 
 func (b *encodeNode) assemble(cfg *config.Origin) error {
-	if err := b.openAdmin(cfg.Admin.Listen); err != nil {
-		return err
-	}
 	b.publishers.SetFile(cfg.Ingest.Publishers)
 	open := b.openAlone
 	if cfg.InFleet() {
@@ -87,24 +92,31 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if err := open(cfg); err != nil {
 		return err
 	}
-	b.carryFFmpeg(b.lineup)
+	carryFFmpeg(b.coreNode, b.lineup)
 	b.warners = append(b.warners, limitWarnings(&cfg.Encoder))
 	b.life.background("encoder", b.transcoder.Run)
 	if err := b.encodeFilms(cfg); err != nil {
 		return err
 	}
 	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.transcoder}
-	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
-		return err
-	}
-	return b.serveAdmin(admin.Options{
+	return servePublishers(b.coreNode, cfg, g, &b.listeners, nil)
+}
+
+// inForce returns the encoder's config, through which it is reloaded.
+func (b *encodeNode) inForce() *live[config.Origin] { return &b.live }
+
+// role returns what the encoder gives its node. It is called once.
+func (b *encodeNode) role() role {
+	o := admin.Options{
 		Part:   b.part(),
 		Config: func() []byte { return b.live.get().Effective() },
 		Status: b.status,
-		Reload: func() (any, error) { return b.Reload() },
 		API:    b.routes,
-		Page:   admin.Page{Name: b.name, Version: b.o.Version},
-	}, b.o.Registry, func() exposure { return originExposure(b.live.get()) }, &b.listeners)
+		Page:   admin.Page{Name: b.name, Version: b.version},
+	}
+	return role{admin: o, viewers: &b.listeners,
+		exposure: func() exposure { return originExposure(b.live.get()) },
+		drain:    func() config.Drain { return b.live.get().Drain }}
 }
 
 // openAlone makes an encoder that pushes all its channels to the origins of its config.
@@ -131,7 +143,7 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 		return err
 	}
 	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI, PictureKey: pictureKeyOf(origins)}
-	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, origins...); err != nil {
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.registry, b.lineup, origins...); err != nil {
 		return err
 	}
 	b.membership.ownChannels = func() int { return len(b.transcoder.All()) }
@@ -141,16 +153,16 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 
 // openInFleet makes an encoder that pushes the channels that are placed on it to their origins.
 func (b *encodeNode) openInFleet(*config.Origin) error {
-	db, err := b.openDatabase(b.o, true, nil)
+	db, err := openDatabase(b.coreNode, b.first, true, nil)
 	if err != nil {
 		return err
 	}
 	b.database = db
 	b.admin.accounts = operators.New(operators.Options{Records: db, Lasts: true})
 	b.settings.follow = settings.OpenStore(b.settings.Keeper, db, api.OnEncoder).Run
-	b.o.Config = b.live.start(b.loadedOrigin())
+	b.first = b.live.start(b.loadedOrigin())
 	b.reports.traits = append(b.reports.traits, b.addTraits)
-	if err := b.followPublishers(&b.publishers, db, b.o.Config); err != nil {
+	if err := followPublishers(b.coreNode, &b.publishers, db, b.first); err != nil {
 		return err
 	}
 	keys := watermarks.New(watermarks.Options{Records: db, Sync: db.Sync, Log: b.log})
@@ -165,11 +177,11 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	b.life.background("sources", func(ctx context.Context) error { lists.Run(ctx, b.log); return nil })
 	b.lineup.SourceAccounts = lists.Account
 	b.lineup.IsTelevision = lists.IsTelevision
-	serve, err := b.joinFleet(b.o, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
+	serve, err := joinFleet(b.coreNode, b.first, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
 	if err != nil {
 		return err
 	}
-	if b.transcoder, err = channels.NewTranscoder(b.log, b.o.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
+	if b.transcoder, err = channels.NewTranscoder(b.log, b.registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
 	b.routes = admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.log}.Routes(admin.WithCosts(admin.EncoderRoutes(b.transcoder), b.transcoder))
@@ -184,7 +196,7 @@ func (b *encodeNode) status() admin.Status {
 	for _, warnings := range b.warners {
 		s.Problems = append(s.Problems, warnings()...)
 	}
-	return b.Node.status(b.listeners.status(s))
+	return b.coreNode.status(b.listeners.status(s))
 }
 
 // client returns a client of an origin's ingest listener.
@@ -197,8 +209,8 @@ func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
 	if key != "" {
 		h.Set("Authorization", "Bearer "+key)
 	}
-	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.o.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
-		Router: b.transport.Router(membership.Ingest), Private: !b.o.Config.Encoder.TrustNetwork})
+	c, err := upstream.New(upstream.Options{Base: base, Log: b.log, Registerer: b.registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
+		Router: b.transport.Router(membership.Ingest), Private: !b.first.Encoder.TrustNetwork})
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +236,7 @@ func dialIngest(cfg *config.Encoder, dial hostaddr.Dial) hostaddr.Dial {
 
 // prepare gets ready what a reload changes.
 func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
-	if err := b.prepareAdmin(c, &new.Admin, b.o.Registry); err != nil {
+	if err := b.prepareAdmin(c, &new.Admin); err != nil {
 		return err
 	}
 	if b.database != nil {
@@ -240,7 +252,7 @@ func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 		if err := b.transcoder.Apply(); err != nil {
 			b.log.Error("channels cannot be changed", "error", err)
 		}
-		setLogLevel(b.o.Level, new.Log)
+		b.setLogLevel(new.Log)
 	}, nil)
 	return b.listeners.prepare(c, serverLimits{}, serverLimits{}, identity{tls: &new.TLS})
 }

@@ -26,9 +26,9 @@ import (
 
 // joinFleet makes an origin or a weir encode a node of the fleet that shares db, and has l keep to its channels. The node
 // serves the others from the step that serve adds to its life.
-func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channels.Lineup, changed func([]string)) (serve func() error, err error) {
-	cfg := &o.Config.Fleet
-	ln, err := openPort(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Sockets: n.restart.sockets, Log: n.log}, tunnelOf(n.transport, membership.Nodes))
+func joinFleet(n *coreNode, all *config.Origin, db *postgres.Store, l *channels.Lineup, changed func([]string)) (serve func() error, err error) {
+	cfg := &all.Fleet
+	ln, err := openPort(n.life, listen.Options{Key: "fleet.listen", Address: cfg.Listen, Sockets: n.sockets, Log: n.log}, tunnelOf(n.transport, membership.Nodes))
 	if err != nil {
 		return nil, err
 	}
@@ -38,15 +38,15 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 		return nil, err
 	}
 	n.life.onStop("fleet links", func(context.Context) error { mesh.Close(); return nil })
-	secret := n.addFleetSecret(db, mesh)
+	secret := addFleetSecret(n, db, mesh)
 	host, _ := os.Hostname()
 	_, port, _ := net.SplitHostPort(ln.Addr())
-	own := advertised(ln.Addr(), o.Config.DatabaseURL())
+	own := advertised(ln.Addr(), all.DatabaseURL())
 	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: own, Machine: host + " (" + own + ")",
-		Records: db, Leases: db, Lease: cfg.Lease, Added: l.AddedWants(), Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
+		Records: db, Leases: db, Lease: cfg.Lease, Added: l.AddedWants(), Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: n.registry,
 		Requires: l.Requires,
 		Self: func() fleet.Node {
-			self := l.Offer(o.Version)
+			self := l.Offer(n.version)
 			self.Address = l.Config().Fleet.Advertise
 			return self
 		},
@@ -64,15 +64,12 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *channe
 	}
 	l.Claims = channels.FleetClaims(db, options.Name, n.log)
 	l.Fleet = fleet.New(options)
-	n.shareHealth(l.Fleet, options.Name)
-	n.shareSecrets(l.Fleet)
-	n.membership.placer = l.Fleet
-	n.leave = func(ctx context.Context) { leaveFleet(ctx, l.Fleet) }
+	n.enterFleet(l.Fleet, options.Name)
 	return func() error {
 		handler := l.Fleet.Handler()
 		n.life.serve("fleet listener", ln)
 		n.life.background("fleet", l.Fleet.Run)
-		return ln.Replace(func(bool) (listen.Server, error) { return mesh.NewServer(handler, o.Registry) })
+		return ln.Replace(func(bool) (listen.Server, error) { return mesh.NewServer(handler, n.registry) })
 	}, nil
 }
 

@@ -21,7 +21,7 @@ type fleetSecret struct {
 }
 
 // addFleetSecret has the fleet's secret replaced like the node's others.
-func (n *Node) addFleetSecret(db *postgres.Store, mesh *link.Mesh) *fleetSecret {
+func addFleetSecret(n *coreNode, db *postgres.Store, mesh *link.Mesh) *fleetSecret {
 	f := &fleetSecret{db, mesh, n.secrets.ledger}
 	n.secrets.held = append(n.secrets.held, f.held)
 	n.secrets.appliers = append(n.secrets.appliers, f.apply)

@@ -21,7 +21,7 @@ func (e *edgeNode) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 		Lineup:  func() *titles.Lineup { return e.edge.Lineup() },
 		Clients: e.clients,
 		Changed: func() { e.edge.Readmit() }, // not called before Run
-		Log:     e.log, Registerer: e.o.Registry,
+		Log:     e.log, Registerer: e.registry,
 	})
 	e.setSubscribersSecrets(cfg)
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()

@@ -27,7 +27,7 @@ type healthPart struct {
 func ignoresMachine() bool { return os.Getenv("WEIR_IGNORE_MACHINE") == "1" }
 
 // openHealth makes the node's monitor, and returns the registry that its parts must use to be watched.
-func (n *Node) openHealth(cfg any, all health.Metrics) health.Metrics {
+func (n *coreNode) openHealth(cfg any, all health.Metrics) health.Metrics {
 	o := health.Options{Registry: health.NewRegistry(all), IgnoreMachine: ignoresMachine()}
 	var dir string
 	switch c := cfg.(type) {
@@ -46,7 +46,7 @@ func (n *Node) openHealth(cfg any, all health.Metrics) health.Metrics {
 }
 
 // reportHealth adds the monitor's warnings and the machines to the admin listener, once all parts are made.
-func (n *Node) reportHealth(o *admin.Options) {
+func (n *coreNode) reportHealth(o *admin.Options) {
 	monitor, status := n.health.monitor, o.Status
 	monitor.Warnings() // the first scrape finds its metrics
 	n.life.background("health", monitor.Run)
@@ -56,7 +56,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 		return s
 	}
 	o.DiskHangs = n.health.diskHangs
-	o.Ending = func() (ends, restarts bool) { return n.life.stopping.Load(), n.Restarting() }
+	o.Ending = func() (ends, restarts bool) { return n.life.stopping.Load(), n.state.Restarting() }
 	id := rand.Text()
 	o.OtherNodes = n.health.otherNodes
 	o.Machine = func() api.Machine {
@@ -72,7 +72,7 @@ func (n *Node) reportHealth(o *admin.Options) {
 
 // machineName returns the name by which weir fleet status or weir machines knows the node's machine. The first machine's
 // edge has another one, which it had before its first invitation.
-func (n *Node) machineName() string {
+func (n *coreNode) machineName() string {
 	var joinedAs string
 	if n.member != nil {
 		joinedAs = n.member.Service.MachineName()
@@ -81,14 +81,21 @@ func (n *Node) machineName() string {
 }
 
 // peerMachine returns what reports this node to others. It must not be served before Run.
-func (n *Node) peerMachine() web.Handler {
+func (n *coreNode) peerMachine() web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return n.reports.exchange.Serve(ctx, req)
 	})
 }
 
+// enterFleet has the node's services reach the other nodes of a fleet, in which it has that name.
+func (n *coreNode) enterFleet(f *fleet.Fleet, name string) {
+	n.shareHealth(f, name)
+	n.shareSecrets(f)
+	n.membership.placer = f
+}
+
 // shareHealth has the node exchange reports with the others of its fleet, in which it has that name.
-func (n *Node) shareHealth(f *fleet.Fleet, name string) {
+func (n *coreNode) shareHealth(f *fleet.Fleet, name string) {
 	f.Offer(fleet.Machine, n.peerMachine())
 	n.health.fleetName = name
 	n.health.otherNodes = func() map[string]web.Handler { return f.Others(fleet.Machine) }

@@ -48,13 +48,11 @@ func (r *record) logger() *slog.Logger {
 // running is a node that a test started.
 type running struct {
 	*Node
-	edge   *edgeNode   // nil: it is no edge
-	origin *originNode // nil: it is no origin
-	log    *record
-	reg    *prometheus.Registry
-	stop   context.CancelFunc
-	done   chan struct{}
-	err    error // of Run; to be read after done
+	log  *record
+	reg  *prometheus.Registry
+	stop context.CancelFunc
+	done chan struct{}
+	err  error // of Run; to be read after done
 }
 
 func (r *running) wait(t testing.TB) error {
@@ -135,13 +133,11 @@ func startEdge(t testing.TB, c *config.Edge, more ...func(*Options[config.Edge])
 	for _, f := range more {
 		f(&o)
 	}
-	e, err := newEdge(o)
+	n, err := NewEdge(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, e.Node, log, reg)
-	r.edge = e
-	return r
+	return start(t, n, log, reg)
 }
 
 func originConfig() *config.Origin {
@@ -161,13 +157,11 @@ func startOrigin(t testing.TB, c *config.Origin, more ...func(*Options[config.Or
 	for _, f := range more {
 		f(&o)
 	}
-	b, err := newOrigin(o)
+	n, err := NewOrigin(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, b.Node, log, reg)
-	r.origin = b
-	return r
+	return start(t, n, log, reg)
 }
 
 // ask makes one request over a connection of its own.

@@ -71,7 +71,7 @@ func TestEdgeServesHTTP3(t *testing.T) {
 	})
 
 	renewed := ca.pair("edge", "edge.example", time.Now().Add(2*time.Hour))
-	e.edge.viewers.certificates.Refresh()
+	e.edge.parts().Viewers.certificates.Refresh()
 	if !fetched(t, overQUIC(t, ca, ""), e).TLS.PeerCertificates[0].Equal(renewed) {
 		t.Error("the renewed certificate is not shown")
 	}

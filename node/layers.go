@@ -35,10 +35,18 @@ type layering[C config.Config] struct {
 
 func (l *layered[C]) loaded() *C { return l.state.Load().loaded }
 
-// govern has all further changes go through the parts of n, which are made.
-func (l *layered[C]) govern(n *Node, changing sync.Locker, stage func(*changes, *C) (Applied, error)) {
-	l.changing, l.stage = changing, stage
-	n.reload, n.applyLayers = l.reload, l.applyLayers
+// A reloadable holds a role's config in force. It is locked through each change.
+type reloadable[C config.Config] interface {
+	sync.Locker
+	stage(c *changes, next *C) (Applied, error)
+	refresh() error
+}
+
+// govern has all further changes of the config go through a role whose parts are made, and serves the admin listener.
+func (l *layered[C]) govern(n *Node, inForce reloadable[C], r role) error {
+	l.changing, l.stage = inForce, inForce.stage
+	n.reload, n.applyLayers, n.drain = l.reload, l.applyLayers, r.drain
+	return n.core.serveAdmin(r, controls{reload: n.Reload, applyLayers: n.ApplyLayers, refreshSecrets: inForce.refresh})
 }
 
 // reload implements [Node.Reload].

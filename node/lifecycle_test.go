@@ -128,9 +128,9 @@ func TestStopAbandonsHangingTasks(t *testing.T) {
 		n.drain = func() config.Drain { return config.Drain{Timeout: time.Minute} }
 		answers := make(chan struct{})
 		closed := false
-		n.life.onStop("store", func(context.Context) error { closed = true; return nil })
+		n.core.life.onStop("store", func(context.Context) error { closed = true; return nil })
 		for _, name := range []string{"countries", "certificates", "revocations"} {
-			n.life.background(name, func(context.Context) error { <-answers; return nil })
+			n.core.life.background(name, func(context.Context) error { <-answers; return nil })
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		stop()
@@ -152,7 +152,6 @@ func TestEdgeStopsWhenDiskHangs(t *testing.T) {
 	cfg := edgeConfig("http://" + unusedAddr(t))
 	cfg.Cluster.Secret, cfg.Cache.Disk.Dir = "cluster-secret-16", t.TempDir()
 	e := startEdge(t, cfg, func(o *Options[config.Edge]) { o.ledgerDisk = hangingDisk{disk.Private(), t.Context().Done()} })
-	e.life.hung = true // the test need not wait for the first
 	e.stop()
 	if err := e.wait(t); err != nil || !regexp.MustCompile(`step="ledger and peers" .*abandoned(?s).*step=cluster `).MatchString(e.log.String()) {
 		t.Errorf("%v\n%s", err, e.log)

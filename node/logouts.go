@@ -16,7 +16,7 @@ import (
 const maxProofs = 32
 
 // shareLogouts has the admin listener's logouts travel where the reports do.
-func (n *Node) shareLogouts(o *admin.Options) {
+func (n *coreNode) shareLogouts(o *admin.Options) {
 	o.Links = n.logoutLinks
 	n.life.background("logouts", func(ctx context.Context) error { return n.admin.server.Logouts().Run(ctx) })
 	status := o.Status
@@ -28,7 +28,7 @@ func (n *Node) shareLogouts(o *admin.Options) {
 }
 
 // logoutLinks is [logouts.Options.Links].
-func (n *Node) logoutLinks(all bool) map[string]logouts.Link {
+func (n *coreNode) logoutLinks(all bool) map[string]logouts.Link {
 	links := map[string]logouts.Link{}
 	add := func(kind string, nodes map[string]web.Handler) {
 		for name, node := range nodes {
@@ -61,7 +61,7 @@ func (n *Node) logoutLinks(all bool) map[string]logouts.Link {
 }
 
 // knownNodes returns the names of the other nodes of the fleet or the pair, with those that are away.
-func (n *Node) knownNodes() []string {
+func (n *coreNode) knownNodes() []string {
 	if f := n.membership.placer; f != nil {
 		return f.OtherNames()
 	}
@@ -88,7 +88,7 @@ func clusterLinks(c *cluster.Cluster) map[string]logouts.Link {
 }
 
 // adminTokens returns what stands for the node's first lasting admin tokens in a proof.
-func (n *Node) adminTokens() (all []string) {
+func (n *coreNode) adminTokens() (all []string) {
 	secrets := n.admin.exposure().access().Secrets()
 	for _, secret := range secrets[:min(len(secrets), maxProofs)] {
 		if secret != "" {

@@ -40,9 +40,9 @@ type membershipPart struct {
 
 // newJoined assembles the one part that a machine runs which has joined as an edge or an encoder.
 func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func(*config.Serve) *C, assemble func(Options[C]) (*Node, error)) (*Node, error) {
-	own := partOptions(&o, part(o.Config))
-	own.Warnings, own.Outdated, own.Store, own.observe, own.state = o.Warnings, o.Outdated, o.Store, o.observe, o.state
-	own.Sockets, own.DiskHangs = o.Sockets, o.DiskHangs
+	own := Options[C]{Config: part(o.Config), Log: o.Log, Level: o.Level, Registry: o.Registry, Version: o.Version,
+		Warnings: o.Warnings, DiskHangs: o.DiskHangs, Outdated: o.Outdated, Store: o.Store, Sockets: o.Sockets,
+		state: o.state, observe: o.observe}
 	if o.Reread != nil {
 		own.Reread = func() (*C, error) {
 			next, err := o.Reread()
@@ -54,22 +54,22 @@ func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func
 	}
 	n, err := assemble(own)
 	if err != nil && o.Config.Role() == api.PartEdge {
-		return nil, &PartError{"edge", err}
+		return nil, &PartError{Part: "edge", Err: err}
 	} else if err != nil {
-		return nil, &PartError{"origin", err}
+		return nil, &PartError{Part: "origin", Err: err}
 	}
 	return n, nil
 }
 
 // openMember makes the node's member, and adds it to the admin listener, once all parts are made.
-func (n *Node) openMember(o *admin.Options) (err error) {
+func (n *coreNode) openMember(o *admin.Options, drainOf func() config.Drain) (err error) {
 	p := &n.membership
 	if p.state == "" {
 		return nil
 	}
 	n.member, err = membership.New(membership.Options{Dir: p.state, Origin: p.ofOrigin, Apply: n.applyMembership, Stop: p.outdated,
 		Busy: p.hasChannels, Channels: p.ownChannels, Ledger: n.secrets.keeper, Edges: n.livingEdges,
-		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, Reported: n.reported, DrainDelay: func() time.Duration { return n.drain().Delay },
+		Transport: n.transport, Edge: p.edge, Nodes: p.otherNodes, Reported: n.reported, DrainDelay: func() time.Duration { return drainOf().Delay },
 		Log: n.log, Registerer: o.Registerer})
 	if err != nil {
 		return err
@@ -92,10 +92,10 @@ func (n *Node) openMember(o *admin.Options) (err error) {
 }
 
 // reported returns when machines have last sent their reports. It must not be called before Run.
-func (n *Node) reported() map[string]time.Time { return n.reports.exchange.Heard() }
+func (n *coreNode) reported() map[string]time.Time { return n.reports.exchange.Heard() }
 
 // livingEdges returns the members of the node's cluster that are not lost.
-func (n *Node) livingEdges() (all []membership.Edge) {
+func (n *coreNode) livingEdges() (all []membership.Edge) {
 	c := n.seat.Cluster()
 	if c == nil {
 		return nil
@@ -109,7 +109,7 @@ func (n *Node) livingEdges() (all []membership.Edge) {
 }
 
 // reloadInherited reads the service's config again, if this origin has taken that over from the first machine.
-func (n *Node) reloadInherited() error {
+func (n *coreNode) reloadInherited() error {
 	if n.member == nil {
 		return nil
 	}
@@ -145,8 +145,8 @@ func (p *membershipPart) hasChannels() bool {
 }
 
 // applyMembership puts the stored layer in force. An encoder is made anew for other origins, or for a database.
-func (n *Node) applyMembership() (pending []string, _ error) {
-	done, err := n.ApplyLayers()
+func (n *coreNode) applyMembership() (pending []string, _ error) {
+	done, err := n.control.applyLayers()
 	if n.name == api.PartEncoder && slices.ContainsFunc(done.Restart, func(key string) bool {
 		return strings.HasPrefix(key, "encoder.origins") || strings.HasPrefix(key, "database")
 	}) {
@@ -155,22 +155,10 @@ func (n *Node) applyMembership() (pending []string, _ error) {
 	return done.Restart, err
 }
 
-// memberOrigin returns what the node's member needs of its origin.
-func (s *serveNode) memberOrigin() *membership.Origin {
-	b := s.origin
-	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
-		Operators: b.admin.accounts, Config: s.inForce, Files: s.filesFor, LacksMedia: b.titles.lacksMedia,
-		LacksHistoryOf: s.edge.census.LacksHistoryOf, InSync: b.records.isInSync, SeesFetches: s.outer.isSeparate}
-	if b.others.fleet != nil {
-		o.Fleet = b.others.fleet
-	}
-	return o
-}
-
-// inForce returns the config with the secrets that count now, and with the ports that the system has chosen.
-func (s *serveNode) inForce() *config.Serve {
-	c, a := *s.current.Load(), s.Addrs()
-	c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
+// withPorts returns the config with the secrets that count now, and with the ports that the system has chosen.
+func (s *serveNode) withPorts() *config.Serve {
+	c, a := *s.current.Load(), s.listening()
+	c.Origin, c.Edge = *s.origin.inForce().get(), *s.edge.inForce().get()
 	c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 	c.Origin.Ingest.Listen = a.Ingest
 	c.Origin.Fleet.Listen = cmp.Or(a.Fleet, c.Origin.Fleet.Listen)
@@ -195,7 +183,7 @@ func (s *serveNode) filesFor(role string) (map[string][]byte, error) {
 		files[SettingsFile(&theirs, false)] = s.settings.Copy(api.OnAll)
 	}
 	for _, name := range []string{secrets.FileName, secrets.KeyFileName} { // by which former links still play
-		text, err := os.ReadFile(s.edge.live.get().StateFile(name))
+		text, err := os.ReadFile(s.edge.inForce().get().StateFile(name))
 		if errors.Is(err, fs.ErrNotExist) {
 			break
 		} else if err != nil {

@@ -13,12 +13,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -27,11 +27,10 @@ import (
 
 	"weir/edge/members"
 	"weir/internal/base/problem"
+	"weir/internal/protocol/api"
 	"weir/internal/protocol/progressive"
 	"weir/internal/storage/disk"
-	"weir/internal/storage/records"
 	"weir/internal/transport/fdstore"
-	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 	"weir/node/config"
@@ -75,10 +74,7 @@ type Options[C config.Origin | config.Edge | config.Serve] struct {
 	// Sockets are those of Store, for a caller that has to close them while the node hangs; nil: the node takes them itself.
 	Sockets *listen.Sockets
 
-	state    string          // the directory of a weir serve
-	records  records.Store   // of the origin in an edge's node; nil: it has none
-	handover *handover.Table // takes bodies from the origin to the edge of one node; nil: it has only one of them
-	private  bool            // the origin listens on a private port, whatever its config says
+	state string // the directory of a weir serve
 
 	toPeer  func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 	observe observer                      // for tests: wraps the admin listener
@@ -109,49 +105,104 @@ func (a Addrs) logFields() (fields []any) {
 	return fields
 }
 
-// A Node is an origin, an edge or both on this machine.
+// A Node is an origin, an edge, both of them, or an encoder on this machine.
 type Node struct {
-	name    string
-	addrs   Addrs
-	log     *slog.Logger
-	metrics *metrics
-	machine *machine.Sampler
-	state   state
-	life    *lifecycle
-	up      chan struct{}     // closed when the node has started
-	awaited []<-chan struct{} // what has to be closed before up, beside the cluster's
-
-	admin   adminPart
-	health  healthPart
-	secrets secretsPart
-	reports reportsPart
-
-	settings    settingsPart
-	applyLayers func() (Applied, error)
-
-	membership membershipPart
-	member     *membership.Member    // nil: the node is no weir serve
-	transport  *membership.Transport // likewise
-
+	core    *coreNode
+	origin  *originNode         // nil: it has none
+	edge    *edgeNode           // likewise
 	drain   func() config.Drain // in force
-	reload  func() (Applied, error)
-	reloads reloadOutcome
-	refresh func() error          // puts in force the secrets that count now
-	seat    members.Seat          // in a cluster of edges
-	leave   func(context.Context) // hands its channels over; nil: the node is in no fleet
+	metrics *metrics
 
-	awaitViewers func() // returns when a stopping edge may close its listeners; nil: the node has no edge
+	reload      func() (Applied, error)
+	applyLayers func() (Applied, error)
+	reloads     reloadOutcome
 
 	restart          restartPart
 	inheritedStreams struct{ kept, ended int }
-	carried          *wire.Streams  // of the viewers' listeners without TLS
-	liveAddrs        []func(*Addrs) // add the listeners that a reload may open or close
+}
 
-	formerAlerts func() []string // where the alerts of a lost state went; nil: the node is no origin
+// A coreNode is what every node has, whatever its role. An origin, an edge or an encoder is made with it, and adds to its
+// fields until [coreNode.serveAdmin] is called. After that no field is assigned.
+type coreNode struct {
+	// What the parts are made with.
+	log       *slog.Logger
+	registry  health.Metrics
+	version   string
+	life      *lifecycle
+	machine   *machine.Sampler
+	sockets   *listen.Sockets       // that outlive a restart; nil: none does
+	carried   *wire.Streams         // of the viewers' listeners without TLS
+	transport *membership.Transport // nil: the node is no weir serve
+	state     state
 
-	edgeTLS func() *tls.Config // of the edge's viewers, for an origin in the same node; nil: the node is not both
+	// What the parts add to.
+	name         string
+	addrs        Addrs
+	liveAddrs    []func(*Addrs)    // add the listeners that a reload may open or close
+	awaited      []<-chan struct{} // what has to be closed before the node is ready, beside the cluster's
+	seat         members.Seat      // in a cluster of edges
+	formerAlerts func() []string   // where the alerts of a lost state went; nil: the node is no origin
+	admin        adminPart
+	health       healthPart
+	secrets      secretsPart
+	reports      reportsPart
+	settings     settingsPart
+	membership   membershipPart
 
-	warnings func() problem.List // beside the node's own; nil: none
+	member *membership.Member // made by serveAdmin; nil: the node is no weir serve
+
+	level    *slog.LevelVar
+	warnings func() problem.List
+	control  controls
+}
+
+// coreOptions configure a [coreNode].
+type coreOptions struct {
+	Config    any            // a *config.Origin, *config.Edge or *config.Serve
+	Log       *slog.Logger   // must be given
+	Level     *slog.LevelVar // set by a reload; nil: the level stays
+	Registry  health.Metrics // must be given
+	Version   string
+	StateDir  string              // of a weir serve; "": the node is none
+	Warnings  func() problem.List // are added to those that /-/ready shows; must be given
+	DiskHangs func() error        // nil: nothing probes the disks
+	Outdated  func()              // is called when the service's machines have changed so that the node has to stop; may be nil
+	Observe   observer            // for tests: wraps the admin listener
+}
+
+// A role is what an origin, an edge or an encoder gives its node once its parts are made.
+type role struct {
+	admin    admin.Options
+	exposure func() exposure     // in force
+	viewers  *viewerListeners    // whose certificates admin.tls.as_viewers takes
+	drain    func() config.Drain // in force
+}
+
+// controls are how the services of a node change its config.
+type controls struct {
+	reload         func() (api.Reload, error) // reads the config file again
+	applyLayers    func() (api.Reload, error) // follows a change of the service's machines
+	refreshSecrets func() error               // puts in force the secrets that count now
+}
+
+// newCore returns a node without parts.
+func newCore(o coreOptions) *coreNode {
+	n := &coreNode{log: o.Log, level: o.Level, version: o.Version, life: newLifecycle(o.Log), warnings: o.Warnings}
+	n.state.up = make(chan struct{})
+	n.registry = n.openHealth(o.Config, o.Registry)
+	n.health.diskHangs = o.DiskHangs
+	n.admin.observe = o.Observe
+	n.membership = membershipPart{state: o.StateDir, onChange: o.Outdated}
+	return n
+}
+
+// listening returns where the node listens now.
+func (n *coreNode) listening() Addrs {
+	a := n.addrs
+	for _, add := range n.liveAddrs {
+		add(&a)
+	}
+	return a
 }
 
 // newNode fills in the defaults of o and returns a node without parts.
@@ -163,15 +214,19 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}
-	n := &Node{log: o.Log, life: newLifecycle(o.Log), up: make(chan struct{}), warnings: o.Warnings}
-	o.Registry = n.openHealth(o.Config, o.Registry)
-	n.health.diskHangs = o.DiskHangs
+	n := new(Node)
+	warnings := func() (all problem.List) {
+		if o.Warnings != nil {
+			all = o.Warnings()
+		}
+		return slices.Concat(all, n.reloads.warnings())
+	}
+	n.core = newCore(coreOptions{Config: o.Config, Log: o.Log, Level: o.Level, Registry: o.Registry, Version: o.Version,
+		StateDir: o.state, Warnings: warnings, DiskHangs: o.DiskHangs, Outdated: o.Outdated, Observe: o.observe})
 	n.inherit(o.Store, o.Sockets)
-	n.admin.observe = o.observe
-	n.membership = membershipPart{state: o.state, onChange: o.Outdated}
-	n.metrics = newMetrics(o.Registry, o.Version, &n.state)
-	n.inheritStreams(newStreamCounts(o.Registry))
-	if err := n.openTransport(o.Registry); err != nil {
+	n.metrics = newMetrics(n.core.registry, o.Version, &n.core.state)
+	n.inheritStreams(newStreamCounts(n.core.registry))
+	if err := n.core.openTransport(); err != nil {
 		return nil, err
 	}
 	return n, nil
@@ -180,31 +235,22 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 // Addrs returns where the node listens: the real ports, where the config says
 // port 0. The listeners are open from New on and served by Run; the address of
 // gossip is known once the node is Up.
-func (n *Node) Addrs() Addrs {
-	a := n.addrs
-	for _, add := range n.liveAddrs {
-		add(&a)
-	}
-	return a
-}
+func (n *Node) Addrs() Addrs { return n.core.listening() }
 
 // Name returns the node's name.
-func (n *Node) Name() string { return n.name }
+func (n *Node) Name() string { return n.core.name }
 
 // Up is closed once all listeners of the node are served, and its edge admits subscribers or has warned that it cannot
 // get them.
-func (n *Node) Up() <-chan struct{} { return n.up }
+func (n *Node) Up() <-chan struct{} { return n.core.state.Up() }
 
 // Ready reports whether the node should get traffic.
-func (n *Node) Ready() bool { return n.state.Ready() }
+func (n *Node) Ready() bool { return n.core.state.Ready() }
 
 // status completes what /-/ready shows.
-func (n *Node) status(s admin.Status) admin.Status {
+func (n *coreNode) status(s admin.Status) admin.Status {
 	s.Problems = append(trialWarnings(), s.Problems...) // it explains many of the others
-	if n.warnings != nil {
-		s.Problems = append(s.Problems, n.warnings()...)
-	}
-	s.Problems = append(s.Problems, n.reloads.warnings()...)
+	s.Problems = append(s.Problems, n.warnings()...)
 	s.Problems = append(s.Problems, n.settings.Warnings()...)
 	if own := n.admin.certificates.Load(); own != nil && n.admin.exposure().admin.TLS.CertFile != "" {
 		s.Problems = append(s.Problems, own.Warnings()...)
@@ -219,7 +265,7 @@ func (n *Node) Reload() (Applied, error) {
 	n.reloads.mu.Lock()
 	defer n.reloads.mu.Unlock()
 	done, err := n.reload()
-	err = cmp.Or(err, n.reloadInherited())
+	err = cmp.Or(err, n.core.reloadInherited())
 	n.reloads.last.Store(&err)
 	return done, err
 }
@@ -227,19 +273,19 @@ func (n *Node) Reload() (Applied, error) {
 // Run serves until ctx is done or a part of the node fails, then drains and
 // stops. The error is nil if ctx ended it. It may be called once.
 func (n *Node) Run(ctx context.Context) error {
-	if err := n.life.start(); err != nil {
+	if err := n.core.life.start(); err != nil {
 		return err
 	}
 	failure := n.serve(ctx)
 	began := time.Now()
 	bound, cancel := context.WithTimeout(context.Background(), n.stopWithin())
 	defer cancel()
-	if n.Restarting() && !n.restart.sockets.Forsaken() {
+	if n.Restarting() && !n.core.sockets.Forsaken() {
 		n.keepStreams()
 	}
-	n.state.endless.End()
-	n.life.stop(bound)
-	n.log.Info("stopped", "node", n.name, "took", time.Since(began).Round(time.Millisecond))
+	n.core.state.endless.End()
+	n.core.life.stop(bound)
+	n.core.log.Info("stopped", "node", n.core.name, "took", time.Since(began).Round(time.Millisecond))
 	return failure
 }
 
@@ -253,26 +299,26 @@ func (n *Node) stopWithin() time.Duration {
 
 // serve returns when the node is to stop: nil because ctx is done, else because a part failed.
 func (n *Node) serve(ctx context.Context) (failure error) {
-	if c := n.seat.Cluster(); c != nil {
-		n.awaited = append(n.awaited, c.Up())
+	if c := n.core.seat.Cluster(); c != nil {
+		n.core.awaited = append(n.core.awaited, c.Up())
 	}
-	for _, event := range n.awaited {
+	for _, event := range n.core.awaited {
 		if failure == nil {
 			failure = n.await(ctx, event)
 		}
 	}
 	if failure == nil && ctx.Err() == nil {
-		n.state.set(ready)
+		n.core.state.set(ready)
 		n.noteStart()
-		close(n.up)
-		n.log.Info("ready", append([]any{"node", n.name}, n.Addrs().logFields()...)...)
+		n.core.state.SetUp()
+		n.core.log.Info("ready", append([]any{"node", n.core.name}, n.Addrs().logFields()...)...)
 		defer n.closeLeftovers()()
 		failure = n.await(ctx, nil)
 	}
 	if failure != nil {
-		n.log.Error("a part of the node failed: stopping", "error", failure)
-		n.state.set(draining)
-		n.restart.announced.Store(false)
+		n.core.log.Error("a part of the node failed: stopping", "error", failure)
+		n.core.state.set(draining)
+		n.core.state.SetRestarting(false)
 		return failure
 	}
 	if n.Restarting() {
@@ -280,8 +326,8 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		return nil
 	}
 	n.drainFor(n.drain().Delay)
-	if n.awaitViewers != nil {
-		n.awaitViewers()
+	if n.edge != nil {
+		n.edge.awaitEmpty()
 	}
 	return nil
 }
@@ -291,7 +337,7 @@ func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
 	select {
 	case <-event:
 	case <-ctx.Done():
-	case failure := <-n.life.failed:
+	case failure := <-n.core.life.failed:
 		return failure
 	}
 	return nil
@@ -299,22 +345,27 @@ func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
 
 // drainFor reports the node as not ready, and serves on while load balancers notice.
 func (n *Node) drainFor(delay time.Duration) {
-	n.state.set(draining)
-	n.log.Info("stopping: not ready any more", "node", n.name, "drain_delay", delay)
-	if n.leave != nil {
-		n.leave(context.Background())
-	}
+	n.core.state.set(draining)
+	n.core.log.Info("stopping: not ready any more", "node", n.core.name, "drain_delay", delay)
+	n.leaveFleet()
 	if delay == 0 {
 		return
 	}
-	if c := n.seat.Cluster(); c != nil {
+	if c := n.core.seat.Cluster(); c != nil {
 		c.Wane(delay)
 	}
 	t := time.NewTimer(delay)
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-n.life.failed:
+	case <-n.core.life.failed:
+	}
+}
+
+// leaveFleet hands the node's channels over to the others of its fleet, if it is in one.
+func (n *Node) leaveFleet() {
+	if f := n.core.membership.placer; f != nil {
+		leaveFleet(context.Background(), f)
 	}
 }
 
@@ -322,7 +373,7 @@ func (n *Node) drainFor(delay time.Duration) {
 func (n *Node) Close() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	n.life.stop(ctx)
+	n.core.life.stop(ctx)
 	return nil
 }
 
@@ -331,6 +382,9 @@ type state struct {
 	current atomic.Int32      // the phase, up to draining
 	drained atomic.Bool       // by an operator
 	endless progressive.Group // which would keep the node from stopping
+
+	up         chan struct{} // closed when the node has started
+	restarting atomic.Bool   // another node follows at once
 	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
 	caughtUp atomic.Pointer[func() bool]
 	// lacksSubscribers reports whether an edge has to refuse all subscribers; nil: the node has none.
@@ -372,6 +426,18 @@ func (s *state) set(p phase) { s.current.Store(int32(p)) }
 
 // Ready reports whether the node should get traffic.
 func (s *state) Ready() bool { return s.phase() == ready }
+
+// Up is closed when the node has started.
+func (s *state) Up() <-chan struct{} { return s.up }
+
+// SetUp closes that channel.
+func (s *state) SetUp() { close(s.up) }
+
+// Restarting reports whether the node stops for a restart.
+func (s *state) Restarting() bool { return s.restarting.Load() }
+
+// SetRestarting notes whether another node follows at once.
+func (s *state) SetRestarting(yes bool) { s.restarting.Store(yes) }
 
 // Stopping reports whether the node has received a signal to stop.
 func (s *state) Stopping() bool { return s.phase() == draining }

@@ -16,7 +16,7 @@ func openOperators(env *originEnv, r *recordStore, dismiss func(ctx context.Cont
 }
 
 // watchTokens has the status say what an admin token has issued when that ends.
-func (n *Node) watchTokens(o *admin.Options) {
+func (n *coreNode) watchTokens(o *admin.Options) {
 	watch, others := admin.NewTokenWatch(besideSettings(n.settings.File(), "admin-tokens.json")), o.Status
 	o.Watch = watch
 	o.Status = func() admin.Status {
@@ -28,9 +28,9 @@ func (n *Node) watchTokens(o *admin.Options) {
 }
 
 // withdrawInvitationsOf ends those of an operator, with which they could still join a machine of their own.
-func (n *Node) withdrawInvitationsOf(ctx context.Context, operator string) error {
-	if n.member == nil {
+func (b *originNode) withdrawInvitationsOf(ctx context.Context, operator string) error {
+	if b.member == nil {
 		return nil
 	}
-	return n.member.Makers.WithdrawAllOf(ctx, operator)
+	return b.member.Makers.WithdrawAllOf(ctx, operator)
 }

@@ -133,9 +133,10 @@ func staleLimits(s config.Stale) map[cache.Class]cache.Limits {
 	}
 }
 
-func setLogLevel(v *slog.LevelVar, l config.Log) {
+// setLogLevel puts the level of a reload in force.
+func (n *coreNode) setLogLevel(l config.Log) {
 	var level slog.Level
-	if v != nil && level.UnmarshalText([]byte(l.Level)) == nil {
-		v.Set(level)
+	if n.level != nil && level.UnmarshalText([]byte(l.Level)) == nil {
+		n.level.Set(level)
 	}
 }

@@ -1,18 +1,28 @@
 package node
 
 import (
+	"context"
 	"errors"
 
+	"weir/encoder/added"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
+	"weir/internal/storage/records/postgres"
+	"weir/internal/transport/handover"
+	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/control/settings"
 	"weir/node/internal/operations/journal"
 	"weir/node/internal/titles/publishers"
 	"weir/node/internal/titles/sources"
 	"weir/node/operations/admin"
 	"weir/node/titles/channels"
 	"weir/node/titles/watermarks"
+	"weir/origin"
+	"weir/origin/catalog"
 	"weir/origin/drm"
+	"weir/origin/film"
+	"weir/origin/playout"
 	"weir/origin/profiles"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
@@ -20,14 +30,6 @@ import (
 
 // NewOrigin assembles an origin and opens its listeners; Run serves them.
 func NewOrigin(o Options[config.Origin]) (*Node, error) {
-	b, err := newOrigin(o)
-	if err != nil {
-		return nil, err
-	}
-	return b.Node, nil
-}
-
-func newOrigin(o Options[config.Origin]) (*originNode, error) {
 	n, err := newNode(&o)
 	if err != nil {
 		return nil, err
@@ -35,50 +37,103 @@ func newOrigin(o Options[config.Origin]) (*originNode, error) {
 	if err := o.Config.Check(); err != nil {
 		return nil, err
 	}
-	n.secrets.ledger, err = OpenLedger(o.Config, nil)
+	n.core.secrets.ledger, err = OpenLedger(o.Config, nil)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.openAdmin(o.Config.Admin.Listen); err != nil {
+	if err := n.core.openAdmin(o.Config.Admin.Listen); err != nil {
 		return nil, err
 	}
 	layers := openLayers(n, &o, false)
-	b, err := n.addOrigin(o, nil)
+	n.origin, err = newOriginNode(n.core, originNodeOptions{Config: o.Config, BackdateSchedules: o.BackdateSchedules, toPeer: o.toPeer})
 	if err == nil {
-		layers.govern(n, &b.live.mu, b.live.stage)
-		exposed := func() exposure { return originExposure(b.live.get()) }
-		err = n.serveAdmin(b.adminOptions(), o.Registry, exposed, b.delivery.listeners)
+		err = layers.govern(n, n.origin.inForce(), n.origin.role())
 	}
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	return b, nil
+	return n, nil
 }
 
-// addOrigin makes the parts of an origin in n. edge is nil if n will have none. After an error the caller closes n.
-func (n *Node) addOrigin(o Options[config.Origin], edge *late[localEdge]) (*originNode, error) {
-	b := &originNode{Node: n, o: o}
+// originNodeOptions configure an origin.
+type originNodeOptions struct {
+	Config            *config.Origin
+	BackdateSchedules bool // gives new scheduled channels a past
+
+	// These are for a node that has an edge too. Its assembly then calls [originNode.attachEdge].
+	handover       *handover.Table             // takes bodies to that edge; nil: there is none
+	private        bool                        // the origin listens on a private port, whatever its config says
+	prepareRestart func(context.Context) error // for a move into a database
+
+	toPeer func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
+}
+
+// newOriginNode makes the parts of an origin in n. After an error the caller closes n.
+func newOriginNode(n *coreNode, o originNodeOptions) (*originNode, error) {
+	b := &originNode{coreNode: n, o: o}
 	b.name = "origin"
 	b.live = live[config.Origin]{prepare: b.prepare, secrets: n.secrets.ledger.Origin, checkOpen: (*config.Origin).CheckOpen}
 	b.o.Config = b.live.start(o.Config)
-	b.refresh = b.live.refresh
-	b.drain = func() config.Drain { return b.live.get().Drain }
-	b.env = &originEnv{log: n.log, registry: o.Registry, life: n.life, sockets: n.restart.sockets, config: b.live.get, transport: n.transport}
-	return b, b.assemble(&lateParts{edge: edge})
+	b.env = &originEnv{log: n.log, registry: n.registry, life: n.life, sockets: n.sockets, config: b.live.get, transport: n.transport}
+	if b.isBehindEdge() {
+		b.edge = new(late[localEdge])
+	}
+	return b, b.assemble(&lateParts{edge: b.edge})
+}
+
+// inForce returns the origin's config, through which it is reloaded.
+func (b *originNode) inForce() *live[config.Origin] { return &b.live }
+
+// role returns what the origin gives its node. It is called once.
+func (b *originNode) role() role {
+	return role{admin: b.adminOptions(), viewers: b.delivery.listeners,
+		exposure: func() exposure { return originExposure(b.live.get()) },
+		drain:    func() config.Drain { return b.live.get().Drain }}
+}
+
+// originParts are those of an origin that an edge in its node uses, or that tests of whole nodes inspect.
+type originParts struct {
+	Origin     *origin.Origin
+	Records    records.Store
+	Database   *postgres.Store // the same store in a fleet, else nil
+	Added      *added.Channels
+	Transcoder *channels.Transcoder
+	Videos     *film.Library
+	Schedules  *playout.Playout
+	Catalog    *catalog.Catalog
+	Feed       *catalogFeed // of the catalogue
+	Keys       *drm.Keys
+	Watermarks *watermarks.Keys
+	Publishers *publishers.Keys
+	Profiles   *profiles.Server // nil: the origin has no subscribers
+	Others     *otherOrigins
+
+	// FollowChannels puts in force what a restore has written into the records.
+	FollowChannels func(ctx context.Context, started []string) error
+}
+
+// parts returns the origin's parts.
+func (b *originNode) parts() originParts {
+	return originParts{Origin: b.channels.origin, Records: b.records.store, Database: b.records.database, Added: b.records.added,
+		Transcoder: b.channels.transcoder, Videos: b.videos.library, Schedules: b.schedules.Playout, Catalog: b.catalog.served,
+		Keys: b.keys, Watermarks: b.watermarks, Publishers: &b.publishers, Profiles: b.profiles, Others: b.others,
+		Feed: b.catalog, FollowChannels: b.followChannelRecords}
 }
 
 // originNode assembles the parts of an origin, and changes them at a reload. The parts do not know it: each receives
 // the ones that it needs.
 type originNode struct {
-	*Node
-	o    Options[config.Origin]
+	*coreNode
+	o    originNodeOptions
 	live live[config.Origin]
 	env  *originEnv
+	edge *late[localEdge] // nil: the node has none
 
 	// What the origin stores, and who shares that.
 	stores  objectStores
 	records *recordStore
 	sources *sources.Store
+	editor  *settings.Editor
 	others  *otherOrigins
 	pair    *pairLink
 
@@ -118,12 +173,11 @@ func (b *originNode) adminOptions() admin.Options {
 		Part:   b.erasingNames(b.part()),
 		Config: func() []byte { return b.live.get().Effective() },
 		Status: b.status,
-		Reload: func() (any, error) { return b.Reload() },
 		Debug:  map[string]func() any{"streams": func() any { return b.channels.origin.Streams() }},
 		API:    b.api,
 
 		Removals: &b.removals,
-		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.delivery.toOperators(),
+		Page: admin.Page{Name: b.name, Version: b.version, Media: b.delivery.toOperators(),
 			Licensers:  func() []string { return b.live.get().DRM.KeyServer.LicenceOrigins() },
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 	}
@@ -135,7 +189,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		return err
 	}
 	if !b.isBehindEdge() {
-		if err := b.prepareAdmin(c, &new.Admin, b.o.Registry); err != nil {
+		if err := b.prepareAdmin(c, &new.Admin); err != nil {
 			return err
 		}
 	}
@@ -150,7 +204,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
 			b.publishers.SetFile(new.Ingest.Publishers)
 		}
-		setLogLevel(b.o.Level, new.Log)
+		b.setLogLevel(new.Log)
 		b.channels.reconfigure(old, new)
 	}, nil)
 	return nil
@@ -160,7 +214,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 func (b *originNode) status() admin.Status {
 	s := b.channels.status()
 	s.Problems = append(s.Problems, b.env.warnings()...)
-	return b.Node.status(b.delivery.listeners.status(b.pair.status(s)))
+	return b.coreNode.status(b.delivery.listeners.status(b.pair.status(s)))
 }
 
 // part returns what the origin is to its admin listener. It is called once.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"strings"
 
 	"weir/internal/base/problem"
@@ -42,7 +43,7 @@ func (b *originNode) assemble(later *lateParts) error {
 	if err := backup.SecludeTrial(cfg.Store.Dir); err != nil {
 		return err
 	}
-	demand := newDemand(b.o.Registry)
+	demand := newDemand(b.registry)
 	exportOriginLimits(b.env)
 	slab := b.openSlab(cfg)
 	b.publishers.SetFile(cfg.Ingest.Publishers)
@@ -52,7 +53,7 @@ func (b *originNode) assemble(later *lateParts) error {
 
 	// All further parts are made with the settings in the records. A store that was opened with a shorter DVR would
 	// delete the rest.
-	if err := b.settings.readRecords(b.env, b.records, &later.checker); err != nil {
+	if err := b.readSettings(&later.checker); err != nil {
 		return err
 	}
 	cfg = b.live.start(b.loadedOrigin())
@@ -75,7 +76,7 @@ func (b *originNode) assemble(later *lateParts) error {
 	}
 
 	// The other origin takes over when its listener here closes, so that closes after all that publishes.
-	mover := b.newMover(cfg, b.records, b.others.peer, b.channels.transcoder)
+	mover := b.newMover(cfg)
 	if err := b.servePeer(&cfg.Peer, replica, mover); err != nil {
 		return err
 	}
@@ -89,8 +90,8 @@ func (b *originNode) assemble(later *lateParts) error {
 	}
 	dir := b.openDirectory(cfg, &later.rights)
 	runContentKeys(b.env, b.keys, b.others.fleet)
-	stragglers := b.secrets.addOrigin(b.env, b.keys, b.others)
-	b.reports.addOrigin(b.env.config, b.keys, b.encryption.service)
+	stragglers := b.addSecrets()
+	b.addReports()
 	serveMover(b.env, mover)
 	keeper, err := b.keepSnapshots(cfg)
 	if err != nil {
@@ -139,7 +140,7 @@ func (b *originNode) openRecords(cfg *config.Origin, peer *peerClient) (*recordS
 	if cfg.DatabaseURL() == "" {
 		return openEmbeddedRecords(b.env, cfg, b.stores.bucket, peer)
 	}
-	db, err := b.openDatabase(b.o, false, b.stores.bucket)
+	db, err := openDatabase(b.coreNode, b.o.Config, false, b.stores.bucket)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (b *originNode) openAccess(cfg *config.Origin, later *lateParts) (err error
 	}
 	b.env.route(admin.PublisherRoutes(&b.publishers)...)
 	b.env.warnOf(b.publishers.Warnings)
-	if err := b.followPublishers(&b.publishers, b.records.store, cfg); err != nil {
+	if err := followPublishers(b.coreNode, &b.publishers, b.records.store, cfg); err != nil {
 		return err
 	}
 	b.admin.accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
@@ -201,7 +202,7 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 	}
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
 		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures}
-	b.carryFFmpeg(b.lineup)
+	carryFFmpeg(b.coreNode, b.lineup)
 	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
 	later.titles.bind(b.titles)
 	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}
@@ -255,7 +256,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Encrypter:   b.encryption.encrypter,
 		Tap:         demand.Tap,
 		Log:         b.log,
-		Registerer:  b.o.Registry,
+		Registerer:  b.registry,
 	})
 	if err != nil {
 		return err
@@ -276,13 +277,13 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	return nil
 }
 
-// openChannels joins the fleet, if there is one, and makes the live channels. serveFleet is that of [Node.joinFleet].
+// openChannels joins the fleet, if there is one, and makes the live channels. serveFleet is that of [joinFleet].
 func (b *originNode) openChannels(demand *channels.Demand, later *lateParts) (serveFleet func() error, err error) {
 	var transcoder late[channels.Transcoder]
 	serveFleet = func() error { return nil }
 	if b.others.inFleet {
 		moved := func(names []string) { transcoder.get().FollowFleet(names) }
-		if serveFleet, err = b.joinFleet(b.o, b.records.database, b.lineup, moved); err != nil {
+		if serveFleet, err = joinFleet(b.coreNode, b.o.Config, b.records.database, b.lineup, moved); err != nil {
 			return nil, err
 		}
 		b.others.enterFleet(b.lineup.Fleet)
@@ -478,5 +479,9 @@ func (b *originNode) serveIngest(cfg *config.Origin) (err error) {
 	b.life.onStop("requests for settings", encoders.Dismiss)
 	b.channels.encode(b.env, &cfg.Peer, b.records)
 	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.channels.transcoder}
-	return servePublishers(b.Node, b.o.Registry, cfg, g, b.delivery.listeners)
+	var ofEdge func() *tls.Config
+	if b.edge != nil {
+		ofEdge = func() *tls.Config { return b.edge.get().tls() } // not called before Run
+	}
+	return servePublishers(b.coreNode, cfg, g, b.delivery.listeners, ofEdge)
 }

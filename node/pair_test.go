@@ -140,13 +140,12 @@ func (s *pairSite) start(key string) {
 	if s.toPeer != nil {
 		o.toPeer = s.toPeer
 	}
-	n, err := newOrigin(o)
+	n, err := NewOrigin(o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.target.Store(new(n.Addrs().Peers))
-	s.running = start(s.t, n.Node, log, nil)
-	s.origin = n
+	s.running = start(s.t, n, log, nil)
 	s.t.Cleanup(func() { s.target.Store(nil) })
 	if s.Client, err = api.New(api.Options{URL: "http://" + n.Addrs().Admin, Token: adminToken, Kind: "origin"}); err != nil {
 		s.t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 // openPlayer puts the viewers' pages in front of the edge.
 func (e *edgeNode) openPlayer(cfg *config.Edge) error {
 	e.player = player.New(player.Options{Next: e.edge, Routes: e.edge, SubPath: e.edge.SubPath, Files: ui.Files(),
-		Alone: e.isAlone, Clients: e.clients, Log: e.log, Registerer: e.o.Registry})
+		Alone: e.isAlone, Clients: e.clients, Log: e.log, Registerer: e.registry})
 	var c changes
 	err := e.preparePlayer(&c, cfg)
 	c.commit()

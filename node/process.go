@@ -96,10 +96,16 @@ func memoryLimit(root string) (limit int64, from string) {
 	return machine.MemoryLimit(os.DirFS(root), "self")
 }
 
-// limitHeap keeps Go's heap, while the node runs, below what the bodies outside of it leave of the
-// process's memory limit, and collects garbage only when there is enough of it.
-func (n *Node) limitHeap(slab *spool.Slab) {
-	life, log := n.life, n.log
+// limitHeap keeps Go's heap below what the bodies of slab leave of the memory limit, while the node runs.
+func (n *coreNode) limitHeap(slab *spool.Slab) {
+	if run := heapLimiter(slab, n.log); run != nil {
+		n.life.background("memory", run)
+	}
+}
+
+// heapLimiter returns a loop that keeps Go's heap below what the bodies outside of it leave of the process's memory
+// limit, and collects garbage only when there is enough of it. It returns nil if there is no limit.
+func heapLimiter(slab *spool.Slab, log *slog.Logger) func(context.Context) error {
 	if !slab.Sends() {
 		log.Warn("memory: segments are copied when they are sent, which costs more processor time: the system refused to map so much memory (memfd, RLIMIT_AS, vm.overcommit_memory)")
 	}
@@ -108,11 +114,11 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 	}
 	limit := debug.SetMemoryLimit(-1)
 	if limit == math.MaxInt64 {
-		return
+		return nil
 	}
 	const step = 16 << 20
 	last, rate := int64(0), 100
-	life.background("memory", func(ctx context.Context) error {
+	return func(ctx context.Context) error {
 		defer debug.SetMemoryLimit(limit)
 		heap := []gometrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 		var idle idleHeap
@@ -134,7 +140,7 @@ func (n *Node) limitHeap(slab *spool.Slab) {
 			}
 		}
 		return nil
-	})
+	}
 }
 
 // minGarbage is how much there may be at least before it is collected: an edge whose bodies are

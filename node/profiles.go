@@ -87,7 +87,7 @@ func (e *edgeNode) serveProfiles(cfg *config.Edge, o *edge.Options) {
 	e.profiles = edgeprofiles.New(edgeprofiles.Options{Subscribers: e.subscribers, Origins: e.subscribersOrigins, Keeper: e.seat.Keeper,
 		Settings: func() edgeprofiles.Settings { return edgeprofiles.Settings(e.live.get().Profiles) },
 		Edge:     e.name, Playbacks: e.audience.TakePlaybacks,
-		File: cfg.StateFile(config.ProfileChangesFile), Log: e.log, Registerer: e.o.Registry})
+		File: cfg.StateFile(config.ProfileChangesFile), Log: e.log, Registerer: e.registry})
 	o.Profiles = e.profiles
 	e.life.background("profiles of the edge", e.profiles.Run)
 }

@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/encoder/publish"
 	"weir/internal/storage/records"
 	"weir/node/config"
@@ -14,7 +12,7 @@ import (
 )
 
 // followPublishers puts the keys of a store in force, and their changes while the node runs.
-func (n *Node) followPublishers(keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
+func followPublishers(n *coreNode, keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
 	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""})
 	n.life.background("publishers' keys", func(ctx context.Context) error { return keys.Run(ctx, n.log) })
 	return err
@@ -25,10 +23,10 @@ func (n *Node) followPublishers(keys *publishers.Keys, store records.Store, cfg 
 const spareConns = 200
 
 // servePublishers serves the listeners that encoders push to by RTMP, RTMPS and SRT, if there are any. RTMPS has the
-// certificates of v.
-func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *publishers.Gate, v *viewerListeners) error {
+// certificates of v, or else those of an edge in the node; ofEdge is nil without one.
+func servePublishers(n *coreNode, all *config.Origin, g *publishers.Gate, v *viewerListeners, ofEdge func() *tls.Config) error {
 	cfg := &all.Ingest
-	o := publish.Options{Admit: g.Admit, Take: g.Take, MaxConns: cfg.MaxChannels + spareConns, StallTimeout: cfg.StallTimeout, Latency: cfg.SRT.Latency, Passphrase: cfg.SRT.Passphrase, Log: n.log, Registerer: reg}
+	o := publish.Options{Admit: g.Admit, Take: g.Take, MaxConns: cfg.MaxChannels + spareConns, StallTimeout: cfg.StallTimeout, Latency: cfg.SRT.Latency, Passphrase: cfg.SRT.Passphrase, Log: n.log, Registerer: n.registry}
 	if address := cfg.RTMPAddress(); address != "" {
 		r, err := publish.NewRTMP(o)
 		if err != nil {
@@ -40,12 +38,12 @@ func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *
 	}
 	if address := cfg.RTMPSAddress(); address != "" {
 		certificates := func() *tls.Config { return v.certificates.Config() }
-		if v.certificates == nil && len(all.TLS.Pairs()) == 0 && n.edgeTLS != nil {
-			certificates = n.edgeTLS
+		if v.certificates == nil && len(all.TLS.Pairs()) == 0 && ofEdge != nil {
+			certificates = ofEdge
 		} else if v.certificates == nil { // no viewer needs them, and no listener answers the challenges of ACME
 			files := all.TLS
 			files.ACME = config.ACME{}
-			if err := v.openCertificates(identity{tls: &files}, n.log, reg); err != nil {
+			if err := v.openCertificates(identity{tls: &files}, n.log, n.registry); err != nil {
 				return err
 			}
 			n.life.background("certificates", v.certificates.Run)
@@ -75,8 +73,8 @@ func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *
 }
 
 // serveRTMP serves r at the address of a config key, and returns the address that it is bound to.
-func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
-	ln, err := n.restart.sockets.Listen(key, address)
+func serveRTMP(n *coreNode, key, address string, r *publish.RTMP) (string, error) {
+	ln, err := n.sockets.Listen(key, address)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", key, err)
 	}

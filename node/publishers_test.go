@@ -55,7 +55,7 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	cfg.Ingest.Publishers = []config.Publisher{{Name: "van", Secret: "van-secret", Channels: []string{"*"}}}
 	o, ctx := newOperator(t, cfg), t.Context()
 	secret := o.issues("studio", "news")
-	inForce := o.origin.publishers.All()
+	inForce := o.origin.parts().Publishers.All()
 	digest := inForce[slices.IndexFunc(inForce, func(p origin.Publisher) bool { return p.Name == "studio" })].Digest
 	if !o.admits(secret, "news") || !o.admits("van-secret", "news") || o.admits(secret, "sport") || o.admits(digest, "news") {
 		t.Error("the wrong keys are admitted")
@@ -83,7 +83,8 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	cfg.Ingest.Publishers = nil
 	o = newOperator(t, cfg)
 	refusal(t, "ingest.require_key")(o.AddPublisher(ctx, api.PublisherRequest{Name: "a", Channels: news}))
-	if warnings := fmt.Sprint(o.origin.status().Problems); !o.admits("none", "news") || !strings.Contains(warnings, "studio: ingest is open") {
+	_, warnings := ask(t, "GET", "http://"+o.Addrs().Admin+"/-/ready")
+	if !o.admits("none", "news") || !strings.Contains(warnings, "studio: ingest is open") {
 		t.Errorf("a stored key has closed an open ingest, or is ignored silently: %s", warnings)
 	}
 	o.end(t)

@@ -69,13 +69,13 @@ func copyFile(cfg *config.Origin, encoder bool) string {
 const databaseWait = 15 * time.Second
 
 // openDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
-func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.Store) (*postgres.Store, error) {
-	file := copyFile(o.Config, encoder)
+func openDatabase(n *coreNode, cfg *config.Origin, encoder bool, bucket blob.Store) (*postgres.Store, error) {
+	file := copyFile(cfg, encoder)
 	isUpgrading := func(ctx context.Context, db *postgres.Store) (bool, error) {
-		return fleet.HasOtherRelease(ctx, db, db, o.Version)
+		return fleet.HasOtherRelease(ctx, db, db, n.version)
 	}
-	db, err := postgres.Open(context.Background(), postgres.Options{URL: o.Config.DatabaseURL(), File: file, Wait: databaseWait, Bucket: bucket,
-		NeedsKeys: isUpgrading, Log: n.log, Registerer: o.Registry})
+	db, err := postgres.Open(context.Background(), postgres.Options{URL: cfg.DatabaseURL(), File: file, Wait: databaseWait, Bucket: bucket,
+		NeedsKeys: isUpgrading, Log: n.log, Registerer: n.registry})
 	if e, ok := errors.AsType[*web.Error](err); ok && e.Reason == "database" {
 		return nil, fmt.Errorf("this node has no local copy of its database to start from: %w", err)
 	} else if errors.Is(err, disk.ErrLocked) {
@@ -87,14 +87,14 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	n.life.background("records", db.Run)
 	n.life.background("copies of the records", db.ServeCopies)
 	if encoder && n.membership.state != "" {
-		if err := bringChannels(context.Background(), o.Config, db); err != nil {
+		if err := bringChannels(context.Background(), cfg, db); err != nil {
 			return nil, fmt.Errorf("move this encoder's channels into the service's database: %w", err)
 		}
 	}
 	if !encoder {
-		n.life.afterViewers("former records", func(ctx context.Context) error { return n.eraseInFormer(ctx, RecordsFile(o.Config), db) })
+		n.life.afterViewers("former records", func(ctx context.Context) error { return eraseInFormer(ctx, RecordsFile(cfg), db, n.log) })
 	}
-	return db, checkMoved(context.Background(), o.Config, encoder, db)
+	return db, checkMoved(context.Background(), cfg, encoder, db)
 }
 
 // prepareDatabase gets a new URL ready. The same URL changes nothing, since weir store move may be trying another.

@@ -40,7 +40,8 @@ func (r *reloadOutcome) warnings() problem.List {
 
 // live holds the config in force, and replaces it as a whole.
 type live[C config.Origin | config.Edge] struct {
-	mu      sync.Mutex // held during a reload: one at a time
+	sync.Mutex // held during a reload: one at a time
+
 	current atomic.Pointer[C]
 	read    *C                                  // current, with the secrets as the files have them
 	secrets func(read *C) *C                    // replaces those that others have followed; nil: the node has no such secrets
@@ -50,6 +51,7 @@ type live[C config.Origin | config.Edge] struct {
 	checkOpen func(*C) error // refuses a config that serves everybody unasked; nil: the node has no viewers
 }
 
+// get returns the config in force.
 func (l *live[C]) get() *C { return l.current.Load() }
 
 // start puts the first config in force, and returns it with the secrets that count now.
@@ -68,8 +70,8 @@ func (l *live[C]) withSecrets(read *C) *C {
 
 // refresh puts in force the secrets that count now. It does not read the config file, which an operator may be editing.
 func (l *live[C]) refresh() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.Lock()
+	defer l.Unlock()
 	var c changes
 	if err := l.stageRead(&c, l.read); err != nil {
 		c.discard()

@@ -44,22 +44,22 @@ func TestFailedReloadChangesNothing(t *testing.T) {
 		c.Origins = []string{"http://127.0.0.1:2"}
 		c.Tokens.Keys = []config.TokenKey{key}
 	})
-	if err := e.edge.peerSocket.Load().Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
+	if err := e.edge.parts().PeerPort().Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
 		t.Fatal(err)
 	}
 	if _, err := e.Reload(); err == nil {
 		t.Fatal("applied")
 	}
-	if got := e.edge.origins.List()[0].Name; got != media {
+	if got := e.edge.parts().Origins()[0].Name; got != media {
 		t.Error("the origins changed:", got)
 	}
-	if e.edge.verifier.On() || e.edge.verifier.Source().Load() != nil {
+	if e.edge.parts().Verifier.On() || e.edge.parts().Verifier.Source().Load() != nil {
 		t.Error("the token keys changed")
 	}
 	if !get() {
 		t.Error("the viewers' listener changed: it closed an idle connection")
 	}
-	if e.edge.live.get() != cfg {
+	if e.edge.inForce().get() != cfg {
 		t.Error("the config changed")
 	}
 }

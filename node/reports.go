@@ -12,9 +12,7 @@ import (
 	"weir/node/config"
 	"weir/node/control/reports"
 	"weir/node/control/settings"
-	"weir/node/internal/titles/encryption"
 	"weir/node/operations/admin"
-	"weir/origin/drm"
 )
 
 // reportsPart is what a node needs to exchange reports with the others. Its origin, edge or encoder each add to it.
@@ -36,7 +34,7 @@ type reportsPart struct {
 }
 
 // exchangeReports adds the differences and the other machines to the admin listener, once all parts are made.
-func (n *Node) exchangeReports(o *admin.Options) {
+func (n *coreNode) exchangeReports(o *admin.Options) {
 	x := reports.New(reports.Options{Log: n.log, Registerer: o.Registerer, Traits: n.traits, Alerts: n.sendAlerts(o),
 		Machine: func() api.Machine { return n.admin.server.Machine() },
 		Logouts: func(theirs api.Logouts) (api.Logouts, error) { return n.admin.server.Logouts().Exchange(theirs) },
@@ -56,7 +54,7 @@ func (n *Node) exchangeReports(o *admin.Options) {
 	}
 }
 
-func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
+func (n *coreNode) traits(f *reports.Fingerprints) reports.Traits {
 	all := reports.Traits{}
 	for _, add := range n.reports.traits {
 		add(all, f)
@@ -86,13 +84,14 @@ func (p *reportsPart) taking(next web.Handler, trustOf func(*web.Request) report
 	})
 }
 
-// addOrigin has an origin compared with the other nodes.
-func (p *reportsPart) addOrigin(inForce func() *config.Origin, k *drm.Keys, e *encryption.Service) {
+// addReports has an origin compared with the other nodes.
+func (b *originNode) addReports() {
+	p := &b.reports
 	p.traits = append(p.traits, func(t reports.Traits, f *reports.Fingerprints) {
-		t.AddOrigin(f, inForce(), k.UnrecordedSecret())
+		t.AddOrigin(f, b.live.get(), b.keys.UnrecordedSecret())
 	})
-	p.isPaired = func() bool { return inForce().Peer.On() }
-	p.encrypts = func() bool { return len(*e.Listed()) > 0 }
+	p.isPaired = func() bool { return b.live.get().Peer.On() }
+	p.encrypts = func() bool { return len(*b.encryption.service.Listed()) > 0 }
 }
 
 // addReports has the edge compared with its neighbours, and by its origins.

@@ -15,24 +15,18 @@ import (
 
 // restartPart is what a node has of the one before it, and leaves to the next.
 type restartPart struct {
-	store     *fdstore.Store  // nil: nothing outlives the node
-	sockets   *listen.Sockets // in store; likewise
-	announced atomic.Bool     // another node follows
-	steady    chan struct{}   // closed when the node has served for steadyAfter
-
-	leaveCluster func(context.Context) error // nil: the node has no edge
-	prepare      func(context.Context) error // for a move into a database
+	store  *fdstore.Store // nil: nothing outlives the node
+	steady chan struct{}  // closed when the node has served for steadyAfter
 }
 
-// The times of a restart. New connections wait through all of them.
-const (
-	// finishWithin is how long viewers' responses may go on.
-	finishWithin = time.Second
-	// restartWithin is how long all responses may.
-	restartWithin = finishWithin + 250*time.Millisecond
-	// servableWithin is how long a node that starts may delay connections for what it needs to admit viewers.
-	servableWithin = 5 * time.Second
-)
+// finishWithin is how long viewers' responses may go on at a restart. New connections wait meanwhile.
+const finishWithin = time.Second
+
+// restartWithin is how long all responses may go on at a restart.
+const restartWithin = finishWithin + 250*time.Millisecond
+
+// servableWithin is how long a node that starts may delay connections for what it needs to admit viewers.
+const servableWithin = 5 * time.Second
 
 // claimWithin is how long after the start a part may still claim an inherited socket, as the listeners of a domain do.
 const claimWithin = time.Second
@@ -45,24 +39,24 @@ const pausedItem = "paused"
 
 // AnnounceRestart makes the end of Run a restart: the node does not drain, and leaves its sockets in [Options.Store].
 // Without a store it does nothing.
-func (n *Node) AnnounceRestart() { n.restart.announced.Store(n.restart.store != nil) }
+func (n *Node) AnnounceRestart() { n.core.state.SetRestarting(n.restart.store != nil) }
 
 // Restarting reports whether the node stops for a restart: its ports stay open, and another node follows at once.
-func (n *Node) Restarting() bool { return n.restart.announced.Load() }
+func (n *Node) Restarting() bool { return n.core.state.Restarting() }
 
 // Restarted reports whether the node has inherited sockets from the one before it.
-func (n *Node) Restarted() bool { return n.restart.sockets.Inherited() }
+func (n *Node) Restarted() bool { return n.core.sockets.Inherited() }
 
 // inherit takes over what the node before has left in store, which may be nil. So may its sockets.
 func (n *Node) inherit(store *fdstore.Store, sockets *listen.Sockets) {
 	if sockets == nil {
-		sockets = listen.Inherit(store, n.log)
+		sockets = listen.Inherit(store, n.core.log)
 	}
-	n.restart.store, n.restart.sockets = store, sockets
-	n.life.onStop("inherited sockets", func(context.Context) error { n.restart.sockets.CloseUnclaimed(); return nil })
+	n.restart.store, n.core.sockets = store, sockets
+	n.core.life.onStop("inherited sockets", func(context.Context) error { n.core.sockets.CloseUnclaimed(); return nil })
 	if store != nil {
 		n.restart.steady = make(chan struct{})
-		n.life.background("steady start", n.becomeSteady)
+		n.core.life.background("steady start", n.becomeSteady)
 	}
 }
 
@@ -72,20 +66,20 @@ func (n *Node) Steady() <-chan struct{} { return n.restart.steady }
 // becomeSteady shares the sockets late, so that a node which keeps crashing at once closes its ports each time.
 func (n *Node) becomeSteady(ctx context.Context) error {
 	select {
-	case <-n.up:
+	case <-n.core.state.Up():
 	case <-ctx.Done():
 		return nil
 	}
 	if backoff.Sleep(ctx, steadyAfter) {
-		n.restart.sockets.Share()
+		n.core.sockets.Share()
 		close(n.restart.steady)
 	}
 	return nil
 }
 
 // carryFFmpeg spares the channels of l the wait for FFmpeg's answers after a restart.
-func (n *Node) carryFFmpeg(l *channels.Lineup) {
-	l.FormerFFmpeg = n.restart.sockets.Carry("FFmpeg", l.FFmpegMemo)
+func carryFFmpeg(n *coreNode, l *channels.Lineup) {
+	l.FormerFFmpeg = n.sockets.Carry("FFmpeg", l.FFmpegMemo)
 }
 
 // noteStart reports how long connections have waited for the node, which serves now.
@@ -95,7 +89,7 @@ func (n *Node) noteStart() {
 		if n.Restarted() && paused.UnmarshalText(item.State) == nil {
 			took := max(time.Since(paused), 0)
 			n.metrics.restartWait.Set(took.Seconds())
-			n.log.Info("restarted: connections have waited, and none was refused", "took", took.Round(time.Millisecond))
+			n.core.log.Info("restarted: connections have waited, and none was refused", "took", took.Round(time.Millisecond))
 		}
 	}
 }
@@ -103,7 +97,7 @@ func (n *Node) noteStart() {
 // closeLeftovers soon closes what the node has inherited and has no use for, unless cancel is called first.
 func (n *Node) closeLeftovers() (cancel func() bool) {
 	return time.AfterFunc(claimWithin, func() {
-		n.restart.sockets.CloseUnclaimed()
+		n.core.sockets.CloseUnclaimed()
 		n.restart.store.Discard()
 	}).Stop
 }
@@ -111,26 +105,24 @@ func (n *Node) closeLeftovers() (cancel func() bool) {
 // handOver leaves the node's sockets to the next one. First the other nodes take over its channels and its objects, so
 // that they do not wait for it. It serves meanwhile, and stays ready.
 func (n *Node) handOver() {
-	if !n.restart.sockets.Forsaken() {
-		n.log.Info("restarting: the ports stay open", "node", n.name)
+	if !n.core.sockets.Forsaken() {
+		n.core.log.Info("restarting: the ports stay open", "node", n.core.name)
 	}
-	if n.leave != nil {
-		n.leave(context.Background())
-	}
-	if n.restart.leaveCluster != nil {
-		_ = n.restart.leaveCluster(context.Background()) // it logs a failure itself
+	n.leaveFleet()
+	if n.edge != nil {
+		_ = n.edge.leaveCluster(context.Background()) // it logs a failure itself
 	}
 	now, err := time.Now().MarshalText()
-	err = errors.Join(err, n.restart.sockets.Keep(), n.restart.store.Put(fdstore.Item{Name: pausedItem, State: now}))
+	err = errors.Join(err, n.core.sockets.Keep(), n.restart.store.Put(fdstore.Item{Name: pausedItem, State: now}))
 	if err != nil {
-		n.log.Error("restarting: connections may be refused until the node is back", "error", err)
+		n.core.log.Error("restarting: connections may be refused until the node is back", "error", err)
 	}
 }
 
 // pauseTunnels has the connections of joined machines wait for the next node, since this one's services are about to close.
-func (n *Node) pauseTunnels(context.Context) error {
-	if n.Restarting() && n.transport != nil {
-		n.transport.StopAccepting()
+func (b *originNode) pauseTunnels(context.Context) error {
+	if b.state.Restarting() && b.transport != nil {
+		b.transport.StopAccepting()
 	}
 	return nil
 }
@@ -170,7 +162,7 @@ func (e *edgeNode) awaitServable() {
 			e.log.Warn("starting: the edge has no subscribers yet, and refuses them until it has")
 		}
 	}
-	for e.Restarted() && len(e.verifier.Missing()) > 0 {
+	for e.sockets.Inherited() && len(e.verifier.Missing()) > 0 {
 		if !backoff.Sleep(ctx, 5*time.Millisecond) {
 			e.log.Warn("restarted: key sets are still missing, and viewers who need them are refused")
 			return
@@ -181,7 +173,7 @@ func (e *edgeNode) awaitServable() {
 // finishViewers ends all listeners for viewers at once, at a restart. One after the other, a later one would accept requests
 // that it has no time to finish.
 func (e *edgeNode) finishViewers(ctx context.Context) error {
-	if !e.Restarting() {
+	if !e.state.Restarting() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, finishWithin)

@@ -124,7 +124,7 @@ func (e *edgeNode) prepareRoute(c *changes, r *edgeRoute, cfg *config.Edge) (edg
 	default:
 		log := e.log.With("route", say.Name)
 		r.verifier, err = keys.NewVerifier(keys.VerifierOptions{Settings: verifierSettingsOf(as), Revoked: &e.revocations.Set,
-			Country: e.countries.Of, Log: log, Registerer: e.o.Registry})
+			Country: e.countries.Of, Log: log, Registerer: e.registry})
 		if err != nil {
 			return route, err
 		}

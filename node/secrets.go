@@ -18,7 +18,6 @@ import (
 	"weir/node/config"
 	"weir/node/control/secrets"
 	"weir/node/operations/admin"
-	"weir/origin/drm"
 	"weir/origin/fleet"
 	"weir/token"
 )
@@ -76,8 +75,9 @@ func heldByOrigin(c *config.Origin, content string) []secrets.Held {
 	return secrets.OfOrigin(c, content, c.KeySettings(RecordsFile(c)).Secret.Name)
 }
 
-// addOrigin has an origin's secrets replaced. It returns what notices the edges that still use former ones.
-func (p *secretsPart) addOrigin(env *originEnv, k *drm.Keys, others *otherOrigins) *secrets.Stragglers {
+// addSecrets has an origin's secrets replaced. It returns what notices the edges that still use former ones.
+func (b *originNode) addSecrets() *secrets.Stragglers {
+	p, env, k, others := &b.secrets, b.env, b.keys, b.others
 	p.parts = append(p.parts, api.PartOrigin)
 	p.content = k.NextChange
 	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(env.config(), k.Secret()) })
@@ -131,7 +131,7 @@ func (e *edgeNode) fetchedKeys() []token.Key {
 }
 
 // shareSecrets has the node exchange its ledger with the others of its fleet.
-func (n *Node) shareSecrets(f *fleet.Fleet) {
+func (n *coreNode) shareSecrets(f *fleet.Fleet) {
 	f.Offer(fleet.Secrets, n.peerSecrets())
 	n.secrets.groups = append(n.secrets.groups, secrets.Group{Name: "fleet", Members: func() map[string]secrets.Neighbour {
 		all := map[string]secrets.Neighbour{}
@@ -143,15 +143,15 @@ func (n *Node) shareSecrets(f *fleet.Fleet) {
 }
 
 // peerSecrets returns what responds to other nodes about secrets. It must not be served before Run.
-func (n *Node) peerSecrets() web.Handler {
+func (n *coreNode) peerSecrets() web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return n.secrets.keeper.Serve(ctx, req)
 	})
 }
 
 // applySecrets puts in force the secrets that count now.
-func (n *Node) applySecrets() error {
-	err := n.refresh()
+func (n *coreNode) applySecrets() error {
+	err := n.control.refreshSecrets()
 	for _, apply := range n.secrets.appliers {
 		err = errors.Join(err, apply())
 	}
@@ -159,7 +159,7 @@ func (n *Node) applySecrets() error {
 }
 
 // keepSecrets makes the node's keeper, and adds it to the admin listener, once all parts are made.
-func (n *Node) keepSecrets(o *admin.Options) {
+func (n *coreNode) keepSecrets(o *admin.Options) {
 	p := &n.secrets
 	name := cmp.Or(n.health.fleetName, n.name)
 	if host, err := os.Hostname(); err == nil && name == api.PartOrigin {

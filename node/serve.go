@@ -11,10 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/cache"
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/handover"
+	"weir/internal/transport/wire"
 	"weir/node/config"
+	"weir/node/control/membership"
 	"weir/node/operations/admin"
 )
 
@@ -44,75 +47,119 @@ func NewServe(o Options[config.Serve]) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.handover = new(handover.Table)
-	s := &serveNode{Node: n, o: o}
-	if err := s.assemble(o.Config); err != nil {
+	if err := n.assembleServe(&o); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
 }
 
+// assembleServe makes the origin and the edge of a weir serve. After an error the caller closes n.
+func (n *Node) assembleServe(o *Options[config.Serve]) (err error) {
+	if err := n.core.openAdmin(o.Config.Edge.Admin.Listen); err != nil {
+		return &PartError{Part: "edge", Err: err}
+	}
+	n.core.secrets.ledger, err = OpenLedger(&o.Config.Origin, &o.Config.Edge)
+	if err != nil {
+		return err
+	}
+	read := o.Config
+	layers := openLayers(n, o, false)
+	s, err := newServeNode(n.core, serveNodeOptions{Config: read, Loaded: layers.loaded,
+		PrepareRestart: func(ctx context.Context) error { return n.prepareRestart(ctx, o.Reread) }})
+	if err != nil {
+		return err
+	}
+	n.origin, n.edge = s.origin, s.edge
+	return layers.govern(n, s, s.role())
+}
+
+// serveNodeOptions configure the origin and the edge of one node.
+type serveNodeOptions struct {
+	Config         *config.Serve
+	Loaded         func() *config.Serve        // returns the config with the service's settings as they are now
+	PrepareRestart func(context.Context) error // for a move into a database
+}
+
 // serveNode joins the origin and the edge of one node.
 type serveNode struct {
-	*Node
-	o      Options[config.Serve]
+	*coreNode
 	origin *originNode
 	edge   *edgeNode
 	outer  outerListener
 
-	reloading sync.Mutex
-	current   atomic.Pointer[config.Serve] // as it was read last; its parts have the keys that are in force
+	sync.Mutex                              // held during a reload
+	current    atomic.Pointer[config.Serve] // as it was read last; its parts have the keys that are in force
 }
 
 // A localEdge is what an origin knows of the edge in its node.
 type localEdge struct {
-	domain         *domainPart
+	config         func() *config.Edge // in force
+	tls            func() *tls.Config  // of its viewers
+	checkDomain    func(now, next config.Domain) error
 	knowsCountries func() bool
 }
 
-func (s *serveNode) assemble(cfg *config.Serve) (err error) {
-	if err := s.openAdmin(cfg.Edge.Admin.Listen); err != nil {
-		return &PartError{"edge", err}
+// attachEdge gives the origin the edge of its node, before that runs.
+func (b *originNode) attachEdge(e localEdge) {
+	b.lineup.Edge = e.config
+	b.edge.bind(&e)
+}
+
+// outerServer returns the place for a further listener like the origin's own, and the options of that one's server.
+func (b *originNode) outerServer() (*slot, wire.FastOptions) {
+	return b.delivery.outerSlot, b.delivery.server
+}
+
+// asMember returns what the node's member needs of the origin. The caller adds what only it knows.
+func (b *originNode) asMember() *membership.Origin {
+	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
+		Operators: b.admin.accounts, LacksMedia: b.titles.lacksMedia, InSync: b.records.isInSync}
+	if b.others.fleet != nil {
+		o.Fleet = b.others.fleet
 	}
-	s.secrets.ledger, err = OpenLedger(&cfg.Origin, &cfg.Edge)
+	return o
+}
+
+// newServeNode makes the parts of an origin and of an edge in n. After an error the caller closes n.
+func newServeNode(n *coreNode, o serveNodeOptions) (_ *serveNode, err error) {
+	s, bodies := &serveNode{coreNode: n}, new(handover.Table)
+	s.outer.isSeparate = o.Config.Origin.Listen == config.PrivateListen || s.transport.IsJoined()
+	s.origin, err = newOriginNode(n, originNodeOptions{Config: &o.Config.Origin, handover: bodies, private: s.outer.isSeparate,
+		prepareRestart: o.PrepareRestart})
 	if err != nil {
-		return err
+		return nil, &PartError{"origin", err}
 	}
-	layers := openLayers(s.Node, &s.o, false)
-	s.edgeTLS = func() *tls.Config { return s.edge.viewers.certificates.Config() } // not called before Run
-	var local late[localEdge]
-	s.outer.isSeparate = cfg.Origin.Listen == config.PrivateListen || s.transport.IsJoined()
-	ofOrigin := partOptions(&s.o, &cfg.Origin)
-	ofOrigin.private = s.outer.isSeparate
-	if s.origin, err = s.addOrigin(ofOrigin, &local); err != nil {
-		return &PartError{"origin", err}
-	}
-	cfg = layers.loaded() // with the settings in the origin's records
+	cfg := o.Loaded() // with the settings in the origin's records
 	s.current.Store(cfg)
 	a := &s.addrs
 	a.Origin, a.OriginTLS = a.Viewers, a.ViewersTLS
 	a.Viewers, a.ViewersTLS = "", ""
 	if err := s.openOuterListener(&cfg.Origin); err != nil {
-		return &PartError{"origin", err}
+		return nil, &PartError{"origin", err}
 	}
-	s.restart.prepare = s.prepareRestart
-	s.life.onStart(s.placeChannels)
-	ofEdge := partOptions(&s.o, s.edgeConfig(cfg))
-	ofEdge.records = s.origin.records.store
-	if s.edge, err = s.addEdge(ofEdge); err != nil {
-		return &PartError{"edge", err}
+	s.life.onStart(s.origin.placeChannels)
+
+	s.edge, err = newEdgeNode(n, edgeNodeOptions{Config: s.edgeConfig(cfg), records: s.origin.parts().Records, handover: bodies})
+	if err != nil {
+		return nil, &PartError{"edge", err}
 	}
-	s.origin.lineup.Edge = s.edge.live.get
-	local.bind(&localEdge{domain: &s.edge.domain, knowsCountries: s.edge.countries.Loaded})
-	s.life.background("idle live media", s.dropIdleLive)
-	layers.govern(s.Node, &s.reloading, s.stage)
-	s.refresh = func() error {
-		s.reloading.Lock()
-		defer s.reloading.Unlock()
-		return errors.Join(s.origin.live.refresh(), s.edge.live.refresh())
-	}
-	s.membership.ofOrigin = s.memberOrigin()
-	return s.serveAdmin(s.adminOptions(), s.o.Registry, s.edge.exposure, s.edge.viewers)
+	edge := s.edge.parts()
+	s.origin.attachEdge(localEdge{config: s.edge.inForce().get, checkDomain: edge.CheckDomain, knowsCountries: edge.Countries.Loaded,
+		tls: func() *tls.Config { return edge.Viewers.certificates.Config() }})
+	s.life.background("idle live media", func(ctx context.Context) error { return s.dropIdleLive(ctx, edge.Cache) })
+
+	member := s.origin.asMember()
+	member.Config, member.Files = s.withPorts, s.filesFor
+	member.LacksHistoryOf, member.SeesFetches = edge.Census.LacksHistoryOf, s.outer.isSeparate
+	s.membership.ofOrigin = member
+	return s, nil
+}
+
+// refresh puts in force the secrets that count now.
+func (s *serveNode) refresh() error {
+	s.Lock()
+	defer s.Unlock()
+	return errors.Join(s.origin.inForce().refresh(), s.edge.inForce().refresh())
 }
 
 // liveIdle is how long the edge keeps live media after their last request. Players are up to three segments behind the
@@ -121,18 +168,13 @@ const liveIdle = 8 * time.Second
 
 // dropIdleLive keeps the cache from holding what the origin of this process has too. With further origins, a miss
 // would cost more than the memory.
-func (s *serveNode) dropIdleLive(ctx context.Context) error {
+func (s *serveNode) dropIdleLive(ctx context.Context, c *cache.Cache) error {
 	for range loop.Every(ctx, time.Second/4) {
-		if s.edge.live.get().Upstreams() == 1 {
-			s.edge.cache.DropIdleLive(liveIdle)
+		if s.edge.inForce().get().Upstreams() == 1 {
+			c.DropIdleLive(liveIdle)
 		}
 	}
 	return nil
-}
-
-func partOptions[C config.Origin | config.Edge](o *Options[config.Serve], cfg *C) Options[C] {
-	return Options[C]{Config: cfg, Log: o.Log, Level: o.Level, Registry: o.Registry, Version: o.Version,
-		handover: o.handover}
 }
 
 // edgeConfig returns the edge's part of cfg, with the port that the origin really has.
@@ -148,7 +190,7 @@ func (s *serveNode) stage(c *changes, next *config.Serve) (done Applied, err err
 	if err != nil {
 		return done, &PartError{"origin", err}
 	}
-	edge, err := s.edge.live.stage(c, s.edgeConfig(next))
+	edge, err := s.edge.inForce().stage(c, s.edgeConfig(next))
 	if err != nil {
 		return done, &PartError{"edge", err}
 	}
@@ -169,25 +211,26 @@ func fullKeys(origin, edge []string) (all []string) {
 	return all
 }
 
-// adminOptions returns those of the edge, with what the origin adds.
-func (s *serveNode) adminOptions() admin.Options {
-	o, origin := s.edge.adminOptions(), s.origin.adminOptions()
+// role returns that of the edge, with what the origin adds. It is called once.
+func (s *serveNode) role() role {
+	r, origin := s.edge.role(), s.origin.role().admin
+	o := &r.admin
 	o.Origin, o.Closed = &origin, true // with a domain, the Internet reaches the listener
 	maps.Copy(o.Debug, origin.Debug)
 	o.Page.Media = origin.Page.Media
-	o.Status = s.status
+	ofEdge := o.Status
+	o.Status = func() admin.Status { return joinStatus(ofEdge(), origin.Status()) }
 	o.Config = func() []byte {
 		c := *s.current.Load()
-		c.Origin, c.Edge = *s.origin.live.get(), *s.edge.live.get()
+		c.Origin, c.Edge = *s.origin.inForce().get(), *s.edge.inForce().get()
 		c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 		return c.Effective()
 	}
-	return o
+	return r
 }
 
-// status is what /-/ready shows. Both parts report the reasons and warnings of the node.
-func (s *serveNode) status() admin.Status {
-	all, origin := s.edge.status(), s.origin.status()
+// joinStatus returns what /-/ready shows. Both parts report the reasons and warnings of the node.
+func joinStatus(all, origin admin.Status) admin.Status {
 	all.Streams, all.Store, all.Peer = origin.Streams, origin.Store, origin.Peer
 	all.Reasons = union(all.Reasons, origin.Reasons)
 	all.Problems = append(all.Problems, slices.DeleteFunc(origin.Problems, all.Problems.Contains)...)

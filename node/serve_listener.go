@@ -23,6 +23,7 @@ type outerListener struct {
 	isSeparate bool
 
 	slot    *slot
+	server  wire.FastOptions            // of the origin's own listener
 	address string                      // origin.listen as it is in force; only reloads use it
 	current atomic.Pointer[limitedPort] // nil: there is only the private port
 }
@@ -36,18 +37,18 @@ func (l *outerListener) addr() string {
 }
 
 func (s *serveNode) openOuterListener(cfg *config.Origin) error {
-	s.outer.slot = s.origin.delivery.outerSlot
+	s.outer.slot, s.outer.server = s.origin.outerServer()
 	s.liveAddrs = append(s.liveAddrs, func(a *Addrs) { a.Origin = cmp.Or(s.outer.addr(), a.Origin) })
 	return applyNow(func(c *changes) error { return s.prepareOuterListener(c, cfg) })
 }
 
 // stageOrigin gets ready what a reload changes of the origin.
 func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (Applied, error) {
-	old, own := s.origin.live.get(), *next
+	old, own := s.origin.inForce().get(), *next
 	if s.outer.isSeparate {
 		own.Listen = old.Listen
 	}
-	done, err := s.origin.live.stage(c, &own) // first, so that the new access check is in force when the port opens
+	done, err := s.origin.inForce().stage(c, &own) // first, so that the new access check is in force when the port opens
 	if err != nil {
 		return done, err
 	}
@@ -79,7 +80,7 @@ func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 	if cfg.Listen == config.PrivateListen {
 		return nil
 	}
-	o := listen.Options{Key: "listen", Sockets: s.restart.sockets, Log: s.log}
+	o := listen.Options{Key: "listen", Sockets: s.sockets, Log: s.log}
 	if s.outer.isSeparate {
 		o.Address = cfg.Listen
 	}
@@ -92,7 +93,7 @@ func (s *serveNode) prepareOuterListener(c *changes, cfg *config.Origin) error {
 }
 
 func (s *serveNode) outerServer(plain bool) wire.FastOptions {
-	o := s.origin.delivery.server
+	o := s.outer.server
 	o.Name, o.Log = "origin", s.log.With("listener", "origin")
 	if plain {
 		o.Handler = s.notingFetches(o.Handler)
@@ -106,7 +107,7 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 func (s *serveNode) vouching(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == directory.Path {
-			return asEdge(next, s.origin.live.get().Subscribers.Secret).Serve(ctx, req)
+			return asEdge(next, s.origin.inForce().get().Subscribers.Secret).Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})
@@ -115,7 +116,7 @@ func (s *serveNode) vouching(next web.Handler) web.Handler {
 // notingFetches shows the member which clients need the plain port and the machines' pull key.
 func (s *serveNode) notingFetches(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if s.transport.IsJoined() && secrets.SendsPullKey(req, s.edge.live.get().OriginKey) {
+		if s.transport.IsJoined() && secrets.SendsPullKey(req, s.edge.inForce().get().OriginKey) {
 			s.member.PlainPorts.NoteFetch(req.Remote.Addr().String())
 		}
 		return next.Serve(ctx, req)

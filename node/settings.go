@@ -16,7 +16,6 @@ import (
 type settingsPart struct {
 	*settings.Keeper
 	layers settings.Node
-	editor *settings.Editor            // nil: the node is no origin
 	follow func(context.Context) error // passes changes to the keeper
 }
 
@@ -45,10 +44,10 @@ func originOf(cfg any) *config.Origin {
 
 // openLayers lays the node's copy of the settings into o.Config.
 func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[C] {
-	l := &layered[C]{reread: o.Reread, log: n.log, metrics: n.metrics}
+	l := &layered[C]{reread: o.Reread, log: n.core.log, metrics: n.metrics}
 	l.state.Store(&layering[C]{base: o.Config, loaded: o.Config})
-	n.settings.layers = l
-	n.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Encoder: encoder, Node: l, Log: n.log, Registerer: o.Registry})
+	n.core.settings.layers = l
+	n.core.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Encoder: encoder, Node: l, Log: n.core.log, Registerer: n.core.registry})
 	o.Config = l.loaded()
 	return l
 }
@@ -58,19 +57,20 @@ func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[
 func (n *Node) ApplyLayers() (Applied, error) { return n.applyLayers() }
 
 // followSettings comes after all parts that settings change, so that it stops before them.
-func (n *Node) followSettings() {
+func (n *coreNode) followSettings() {
 	n.life.background("copy of the settings", n.settings.Run)
 	n.life.background("settings", n.settings.follow)
 }
 
 // loadedOrigin returns the origin's or the encoder's config with the settings that the node has now.
-func (n *Node) loadedOrigin() *config.Origin {
+func (n *coreNode) loadedOrigin() *config.Origin {
 	_, loaded := n.settings.layers.Configs()
 	return originOf(loaded)
 }
 
-// readRecords puts the settings in an origin's records in force, and lets operators edit them.
-func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late[settingsChecker]) error {
+// readSettings puts the settings in an origin's records in force, and lets operators edit them.
+func (b *originNode) readSettings(checker *late[settingsChecker]) error {
+	p, r := &b.settings, b.records
 	store := settings.OpenStore(p.Keeper, r.store, api.OnAll)
 	if err := p.Err(); err != nil {
 		return err
@@ -78,9 +78,9 @@ func (p *settingsPart) readRecords(env *originEnv, r *recordStore, checker *late
 	p.follow = store.Run
 	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
 	loss := func(ctx context.Context, next any) api.Loss { return checker.get().loss(ctx, next) }
-	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
-	env.route(admin.SettingsRoutes(p.editor)...)
-	env.warnOf(func() problem.List {
+	b.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
+	b.env.route(admin.SettingsRoutes(b.editor)...)
+	b.env.warnOf(func() problem.List {
 		if !r.pulled() { // a new origin has its copy before its records
 			return nil
 		}
@@ -101,7 +101,7 @@ type settingsChecker struct {
 func (s *settingsChecker) check(ctx context.Context, next any) error {
 	if both, ok := next.(*config.Serve); ok {
 		_, now := s.layers.Configs()
-		if err := s.edge.get().domain.checkPorts(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
+		if err := s.edge.get().checkDomain(now.(*config.Serve).Edge.Domain, both.Edge.Domain); err != nil {
 			return err
 		}
 	}

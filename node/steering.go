@@ -46,11 +46,11 @@ func (e *edgeNode) openSteering(life *lifecycle, cfg *config.Edge, member *clust
 	own := func() members.Own {
 		o, load := site.update(e.live.get()), e.edge.Overload()
 		o.Load, o.Link, o.Refuses = load.Ahead, load.Usage.MaxRate, slices.Contains(load.Refused, "joining")
-		o.Ready, o.Verdicts, o.Secrets, o.Autoscaled = e.Ready(), quality.Verdicts(), secrets(), e.isAutoscaled()
+		o.Ready, o.Verdicts, o.Secrets, o.Autoscaled = e.state.Ready(), quality.Verdicts(), secrets(), e.isAutoscaled()
 		return o
 	}
 	table := members.NewSteeringTable(members.SteeringOptions{Name: e.name, Zone: cfg.Cluster.Zone, Cluster: member, Own: own,
-		Probe: prober.Probe, Ping: prober.Ping, Log: e.log, Registerer: e.o.Registry})
+		Probe: prober.Probe, Ping: prober.Ping, Log: e.log, Registerer: e.registry})
 	life.background("steering", table.Run)
 	if cfg.Steering.Public == "" {
 		return table, nil

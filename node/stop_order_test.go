@@ -1,7 +1,7 @@
 package node
 
 import (
-	"slices"
+	"strings"
 	"testing"
 
 	"weir/node/config"
@@ -11,17 +11,18 @@ import (
 func TestTheTotalsOfViewersStopAfterHooksAndCluster(t *testing.T) {
 	cfg := edgeConfig("http://127.0.0.1:1")
 	cfg.Cluster.Secret, cfg.Hooks.Sessions = "a secret for tests only", true
-	e, err := newEdge(Options[config.Edge]{Config: cfg})
+	log := &record{}
+	e, err := NewEdge(Options[config.Edge]{Config: cfg, Log: log.logger()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer e.Close()
-	place := func(name string) int {
-		return slices.IndexFunc(e.life.stops, func(s stopStep) bool { return s.name == name })
+	if err := e.Close(); err != nil {
+		t.Fatal(err)
 	}
+	before, _, found := strings.Cut(log.String(), `step="totals of viewers"`)
 	for _, name := range []string{"census", "hooks", "cluster"} {
-		if totals := place("totals of viewers"); totals < 0 || place(name) < totals { // the last stops first
-			t.Errorf("%s does not stop before the totals of viewers", name)
+		if !found || !strings.Contains(before, "step="+name+" ") {
+			t.Errorf("%s does not stop before the totals of viewers:\n%s", name, log)
 		}
 	}
 }

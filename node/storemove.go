@@ -13,23 +13,22 @@ import (
 	"weir/node/internal/operations/storemove"
 	"weir/node/operations/admin"
 	"weir/node/system/listen"
-	"weir/node/titles/channels"
 )
 
 // newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
-func (n *Node) newMover(cfg *config.Origin, r *recordStore, peer *peerClient,
-	t *channels.Transcoder) *storemove.Mover {
-	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: n.Ready, Covered: t.PeerCanContinue,
-		Log:     n.log,
+func (b *originNode) newMover(cfg *config.Origin) *storemove.Mover {
+	r, peer := b.records, b.others.peer
+	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: b.state.Ready, Covered: b.channels.transcoder.PeerCanContinue,
+		Log:     b.log,
 		ID:      func() string { return r.database.ID() },
 		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },
-		Prepare: func(ctx context.Context) error { return n.restart.prepare(ctx) },
-		Restart: n.membership.outdated,
+		Prepare: b.o.prepareRestart,
+		Restart: b.membership.outdated,
 		Service: func() storemove.Service {
-			if n.member == nil {
+			if b.member == nil {
 				return nil
 			}
-			return n.member.Service
+			return b.member.Service
 		},
 		Peer: func() web.Handler {
 			if !peer.isPaired() {
@@ -48,18 +47,18 @@ func serveMover(env *originEnv, m *storemove.Mover) {
 
 // prepareRestart tries what could keep the next node from starting with its database. Then it announces the restart, so that
 // connections wait for that node.
-func (s *serveNode) prepareRestart(ctx context.Context) error {
-	if s.o.Reread == nil {
+func (n *Node) prepareRestart(ctx context.Context, reread func() (*config.Serve, error)) error {
+	if reread == nil {
 		return errors.New("this node cannot read its config again")
 	}
-	next, err := s.o.Reread()
+	next, err := reread()
 	if err != nil {
 		return err
 	}
 	if err := tryFleet(ctx, &next.Origin); err != nil {
 		return err
 	}
-	s.AnnounceRestart()
+	n.AnnounceRestart()
 	return nil
 }
 
@@ -68,14 +67,14 @@ const placeWithin = 2 * time.Second
 
 // placeChannels gives the channels of a restarted origin of a fleet their place, before its edge accepts
 // the viewers who have waited. They would receive 503, at which some players give up.
-func (s *serveNode) placeChannels() {
-	if !s.Restarted() || s.origin.others.fleet == nil {
+func (b *originNode) placeChannels() {
+	if !b.sockets.Inherited() || b.others.fleet == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
 	defer cancel()
-	for _, name := range s.origin.channels.origin.RunningChannels() {
-		_ = s.origin.others.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+	for _, name := range b.channels.origin.RunningChannels() {
+		_ = b.others.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
 	}
 }
 

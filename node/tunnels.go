@@ -1,8 +1,6 @@
 package node
 
 import (
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/internal/transport/outside"
 	"weir/internal/transport/tunnel"
 	"weir/node/control/membership"
@@ -10,11 +8,11 @@ import (
 )
 
 // openTransport makes the tunnels of a weir serve. They start before all other parts, and stop after them.
-func (n *Node) openTransport(reg prometheus.Registerer) (err error) {
+func (n *coreNode) openTransport() (err error) {
 	if n.membership.state == "" {
 		return nil
 	}
-	n.transport, err = membership.NewTransport(n.membership.state, n.restart.sockets, n.log, reg)
+	n.transport, err = membership.NewTransport(n.membership.state, n.sockets, n.log, n.registry)
 	if err == nil {
 		n.life.background("tunnels", n.transport.Run)
 	}

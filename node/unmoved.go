@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"time"
 
@@ -66,15 +67,15 @@ func checkMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postg
 }
 
 // eraseInFormer takes removed subscribers out of the file that an origin had before it got a database, until ctx is done.
-func (n *Node) eraseInFormer(ctx context.Context, file string, db *postgres.Store) error {
+func eraseInFormer(ctx context.Context, file string, db *postgres.Store, log *slog.Logger) error {
 	const retryAfter = time.Minute
 	var faults faultlog.Log
 	for {
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
-		if err := records.EraseAlong(ctx, file, db, n.log); ctx.Err() == nil {
-			faults.Any("erase").Warn(n.log, "removed subscribers stay in the file from before the move into the database, retrying: delete it unless you want to go back", "file", file, "error", err)
+		if err := records.EraseAlong(ctx, file, db, log); ctx.Err() == nil {
+			faults.Any("erase").Warn(log, "removed subscribers stay in the file from before the move into the database, retrying: delete it unless you want to go back", "file", file, "error", err)
 		}
 		if !backoff.Sleep(ctx, retryAfter) {
 			return nil
