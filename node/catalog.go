@@ -3,11 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/loop"
 	"weir/internal/storage/records"
@@ -18,7 +21,10 @@ import (
 	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/catalog"
+	"weir/origin/film"
+	"weir/origin/fleet"
 	"weir/origin/images"
+	"weir/origin/playout"
 	"weir/origin/policy"
 	"weir/origin/subscribers"
 	"weir/origin/territories"
@@ -31,11 +37,10 @@ const waitForFilms = 30 * time.Second
 // A catalogFeed gives the catalogue, which apps read, the origin's channels and their changes.
 type catalogFeed struct {
 	catalogOptions
-	config   func() *config.Origin // in force
 	served   *catalog.Catalog
 	opened   time.Time
 	refusals images.Refusals
-	images   *images.Store // set by serveImages
+	images   *images.Store // set by openImages
 	inputs   *territories.InputLog
 	behind   chan struct{} // has a signal while there is a backlog
 
@@ -52,20 +57,30 @@ type catalogFeed struct {
 	listed    *channels.FleetListings // those that the catalogue has
 }
 
+// catalogOptions are the parts of an origin that its catalogue is made of. All must be given.
 type catalogOptions struct {
+	config     func() *config.Origin // in force
 	records    records.Store
 	lineup     *channels.Lineup
 	titles     *titleIndex
-	videos     *videoLibrary
-	schedules  *scheduledChannels
+	library    *film.Library
+	schedules  *playout.Playout
 	listings   *listingMerger
 	others     *otherOrigins
 	encryption *encryption.Service
 	sources    *sources.Store
 	accounts   *subscribers.Accounts
 	packages   *subscribers.Packages
-	jobs       *late[videoJobs] // cuts recordings
-	rights     *late[titleRights]
+
+	// These are not called before the node runs.
+	assets    func() fleet.LocalAssets
+	makeAsset func(context.Context, origin.AssetRequest) (origin.AssetInfo, error)
+	rights    func() *territories.Registry
+
+	readAfter  <-chan struct{} // is closed when the sources of the EPG may be read
+	withEdge   bool            // the node has an edge too
+	log        *slog.Logger
+	registerer prometheus.Registerer
 }
 
 type catalogSources struct {
@@ -104,12 +119,14 @@ var (
 	errCatalogLoading = errors.New("the catalogue waits for the list of videos")
 )
 
-func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *catalogFeed, err error) {
-	p = &catalogFeed{catalogOptions: with, config: env.config, inputs: territories.NewInputLog(with.records), behind: make(chan struct{}, 1)}
+// openCatalog opens the catalogue, and returns its feed.
+func openCatalog(with catalogOptions) (p *catalogFeed, err error) {
+	cfg := with.config()
+	p = &catalogFeed{catalogOptions: with, inputs: territories.NewInputLog(with.records), behind: make(chan struct{}, 1)}
 	o := catalog.Options{
 		Records:        p.records,
-		Library:        &catalogLibrary{inForce: env.config, videos: p.videos, listings: p.listings},
-		Assets:         func() []catalog.Film { return catalogFilms(nil, nil, p.videos.assets.Assets()) },
+		Library:        &catalogLibrary{inForce: p.config, library: p.library, current: p.assets, listings: p.listings},
+		Assets:         func() []catalog.Film { return catalogFilms(nil, nil, p.assets().Assets()) },
 		Contents:       p.contents,
 		Changes:        p.changes,
 		Revision:       func() uint64 { return p.schedules.Revision() + p.inputs.Revision() },
@@ -124,13 +141,13 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 		Elsewhere:      p.others.isElsewhere,
 		Radio:          p.titles.isRadio,
 		Running:        p.titles.running,
-		AssetsRevision: func() uint64 { return p.videos.assets.AssetsRevision() },
+		AssetsRevision: func() uint64 { return p.assets().AssetsRevision() },
 		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.lineup.Origin.RecordedSince(ctx) },
-		ReadAfter:      env.life.viewersServed,
+		ReadAfter:      p.readAfter,
 		CheckMemory:    checkMemory,
-		WithEdge:       env.transport != nil,
-		Log:            env.log,
-		Registerer:     env.registry,
+		WithEdge:       p.withEdge,
+		Log:            p.log,
+		Registerer:     p.registerer,
 	}
 	if cfg.Store.Dir != "" {
 		o.Dir = filepath.Join(cfg.Store.Dir, "catalog")
@@ -143,24 +160,9 @@ func openCatalog(env *originEnv, cfg *config.Origin, with catalogOptions) (p *ca
 	return p, nil
 }
 
-// serve keeps the catalogue current while the node runs. It returns next with what apps read.
-func (p *catalogFeed) serve(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
-	next = p.served.Replays(next)
-	if cfg.Catalog.Serve {
-		next = p.served.Viewers(next)
-	}
-	env.warnOf(p.served.Warnings)
-	env.life.background("catalogue", p.served.Run)
-	env.life.background("backlog of the catalogue", p.clearBacklog)
-	if p.others.inFleet {
-		env.life.background("listings for the fleet", p.lineup.ReportGone)
-	}
-	return p.serveImages(env, cfg, next)
-}
-
 // cut makes an asset of a channel's past.
 func (p *catalogFeed) cut(ctx context.Context, name, channel string, start, end time.Time) error {
-	_, err := p.jobs.get().MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
+	_, err := p.makeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 	return err
 }
 
@@ -200,7 +202,7 @@ func (p *catalogFeed) airing(channel string) (until time.Time, ended bool) {
 // isBehind reports whether the other origin may list more. Videos can take hours to copy, but are listed before that.
 func (p *catalogFeed) isBehind() bool {
 	s := p.others.peer.status()
-	library := p.videos.library
+	library := p.library
 	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
 	return !s.Ready && !copiesFilms
 }
@@ -213,7 +215,7 @@ func (p *catalogFeed) sourcesNow() catalogSources {
 		from.unavailable = errCatalogJoining
 	} else if p.others.peer.isPaired() && p.isBehind() {
 		from.unavailable = errCatalogBehind
-	} else if !p.videos.library.Loaded() && time.Since(p.opened) < waitForFilms {
+	} else if !p.library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
 	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
@@ -396,7 +398,7 @@ func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Loca
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
-	if programmes, status := p.schedules.guide(name); programmes != nil {
+	if programmes, status := p.guide(name); programmes != nil {
 		c.Programmes = append(c.Programmes, programmes)
 		c.Loading = func() bool { return p.schedules.IsPlanning(name) }
 		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window

@@ -10,12 +10,14 @@ import (
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
+	"weir/origin/fleet"
 )
 
 // A catalogLibrary has the origin's videos and assets.
 type catalogLibrary struct {
 	inForce  func() *config.Origin
-	videos   *videoLibrary
+	library  *film.Library
+	current  func() fleet.LocalAssets
 	listings *listingMerger
 
 	// Only Changes uses what follows: what the catalogue has.
@@ -29,10 +31,10 @@ type catalogLibrary struct {
 // Film implements [catalog.Library].
 func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 	configured := filmListings(l.inForce(), l.listings.nodeListings())
-	if f, ok := l.videos.library.Get(name); ok {
+	if f, ok := l.library.Get(name); ok {
 		return catalogFilms(configured, []film.Info{f}, nil)[0], true
 	}
-	if a, ok := l.videos.assets.Asset(name); ok {
+	if a, ok := l.current().Asset(name); ok {
 		return catalogFilms(configured, nil, []origin.AssetInfo{a})[0], true
 	}
 	return catalog.Film{}, false
@@ -44,14 +46,14 @@ const manyFilms = 1000
 // Changes implements [catalog.Library].
 func (l *catalogLibrary) Changes() (map[string]*catalog.Film, bool) {
 	listed := filmListings(l.inForce(), l.listings.nodeListings())
-	names, revision, known := l.videos.library.ChangedSince(l.revision)
+	names, revision, known := l.library.ChangedSince(l.revision)
 	names = append(names, l.changedAssets()...)
 	areAll := !l.hasAny || !known || len(names) > manyFilms || !reflect.DeepEqual(listed, l.listed)
 	l.hasAny, l.revision = true, revision
 	l.listed = listed // the same slice is compared at once
 	films := map[string]*catalog.Film{}
 	if areAll {
-		for _, f := range slices.Backward(catalogFilms(listed, l.videos.library.List(), l.videos.assets.Assets())) { // a video wins, as in Film
+		for _, f := range slices.Backward(catalogFilms(listed, l.library.List(), l.current().Assets())) { // a video wins, as in Film
 			films[f.Name] = &f
 		}
 		return films, true
@@ -67,13 +69,13 @@ func (l *catalogLibrary) Changes() (map[string]*catalog.Film, bool) {
 
 // changedAssets returns the names of those that differ since its last call.
 func (l *catalogLibrary) changedAssets() (names []string) {
-	revision := l.videos.assets.AssetsRevision()
+	revision := l.current().AssetsRevision()
 	if l.hasAny && revision == l.assetsRevision {
 		return nil
 	}
 	gone := l.assets
 	l.assets, l.assetsRevision = map[string]origin.AssetInfo{}, revision
-	for _, a := range l.videos.assets.Assets() {
+	for _, a := range l.current().Assets() {
 		if !reflect.DeepEqual(a, gone[a.Asset]) {
 			names = append(names, a.Asset)
 		}

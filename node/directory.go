@@ -8,12 +8,14 @@ import (
 	"weir/origin/fleet"
 )
 
-// channelDirectory returns the source of the list of which origin has which channel. f is nil outside a fleet.
-func channelDirectory(f *fleet.Fleet, titles *titleIndex, l *channels.Lineup) func() *directory.Directory {
+// directory returns the source of the list of which origin has which channel. Outside a fleet, f is nil, and the list has
+// the live and scheduled channels of this origin.
+func (t *titleIndex) directory(f *fleet.Fleet) func() *directory.Directory {
 	if f != nil {
 		return f.Directory
 	}
-	return ownChannels(titles, l)
+	own := &ownDirectory{titles: t, lineup: t.lineup, last: &directory.Directory{}}
+	return own.current
 }
 
 // Outside a fleet, edges need the list of channels only to warn that origins have differed for a while. So a long list
@@ -23,13 +25,7 @@ const (
 	relistWithin     = 10 * time.Second
 )
 
-// ownChannels returns the source of a directory that lists the live and scheduled channels of this origin.
-func ownChannels(titles *titleIndex, l *channels.Lineup) func() *directory.Directory {
-	own := &ownDirectory{titles: titles, lineup: l, last: &directory.Directory{}}
-	return own.current
-}
-
-// An ownDirectory is such a source. It is for one goroutine at a time.
+// An ownDirectory is the source of such a list outside a fleet. It is for one goroutine at a time.
 type ownDirectory struct {
 	titles *titleIndex
 	lineup *channels.Lineup

@@ -57,6 +57,9 @@ func openVideoLibrary(env *originEnv, cfg *config.Origin, stores objectStores, r
 	return v, nil
 }
 
+// currentAssets is for the parts that are made before serve is called.
+func (v *videoLibrary) currentAssets() fleet.LocalAssets { return v.assets }
+
 func (v *videoLibrary) assetNames() (names []string) {
 	for _, a := range v.assets.Assets() {
 		names = append(names, a.Asset)

@@ -6,8 +6,6 @@ import (
 
 	"weir/internal/protocol/lineup"
 	"weir/internal/transport/web"
-	"weir/node/config"
-	"weir/node/operations/admin"
 	"weir/origin/catalog"
 	"weir/origin/images"
 )
@@ -25,9 +23,10 @@ func (p *catalogFeed) addImage(ctx context.Context, file []byte) (string, error)
 	return p.images.Add(ctx, file)
 }
 
-// serveImages returns next with the logos and posters.
-func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.Handler) (web.Handler, error) {
-	o := images.Options{Records: p.records, Refusals: &p.refusals, Titles: next, Log: env.log, Registerer: env.registry}
+// openImages opens the store of logos and posters, which takes frames from titles. The caller closes it.
+func (p *catalogFeed) openImages(titles web.Handler) (*images.Store, error) {
+	cfg := p.config()
+	o := images.Options{Records: p.records, Refusals: &p.refusals, Titles: titles, Log: p.log, Registerer: p.registerer}
 	o.FFmpeg = func() string { return p.config().Encoder.FFmpeg }
 	o.Sandbox = p.config().Sandbox()
 	o.Rules = p.sources.ImageRules
@@ -43,7 +42,5 @@ func (p *catalogFeed) serveImages(env *originEnv, cfg *config.Origin, next web.H
 		return nil, err
 	}
 	p.images = s
-	env.life.onStopBounded("images", s.Close)
-	env.route(admin.ImageRoutes(s)...)
-	return s.Viewers(next), nil
+	return s, nil
 }

@@ -26,6 +26,11 @@ type listingMerger struct {
 	changes atomic.Uint64
 }
 
+// newListingMerger returns a merger that configures the schedules of p.
+func newListingMerger(l *channels.Lineup, p *playout.Playout, others *otherOrigins, log *slog.Logger) *listingMerger {
+	return &listingMerger{log: log, lineup: l, playout: p, others: others}
+}
+
 // refresh returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
 // schedules in force.
 func (l *listingMerger) refresh() *channels.FleetListings {

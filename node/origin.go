@@ -26,6 +26,7 @@ import (
 	"weir/origin/profiles"
 	"weir/origin/restream"
 	"weir/origin/subscribers"
+	"weir/origin/territories"
 )
 
 // NewOrigin assembles an origin and opens its listeners; Run serves them.
@@ -142,7 +143,7 @@ type originNode struct {
 	watermarks  *watermarks.Keys
 	publishers  publishers.Keys
 	countries   *countrySupport
-	rights      *titleRights
+	rights      *territories.Registry
 	subscribers *subscribers.Registry
 	profiles    *profiles.Server // nil: the origin has no subscribers
 	encryption  *titleEncryption

@@ -21,6 +21,7 @@ import (
 	"weir/origin/backup"
 	"weir/origin/catalog"
 	"weir/origin/fleet"
+	"weir/origin/territories"
 )
 
 // lateParts are the parts that some earlier part calls. That part receives only the references that it needs.
@@ -33,7 +34,7 @@ type lateParts struct {
 	checker  late[settingsChecker]
 	jobs     late[videoJobs]
 	finder   late[programmeSource]
-	rights   late[titleRights]
+	rights   late[territories.Registry]
 	edge     *late[localEdge] // nil: the node has no edge
 }
 
@@ -126,7 +127,7 @@ func (b *originNode) openStores(cfg *config.Origin, later *lateParts) (err error
 	if err != nil {
 		return err
 	}
-	peer := newPeerClient(b.env.config, &later.origin)
+	peer := newPeerClient(b.env.config, func() origin.PeerStatus { return later.origin.get().PeerStatus() })
 	b.records, err = b.openRecords(cfg, peer)
 	if err != nil {
 		return err
@@ -203,24 +204,32 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
 		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures}
 	carryFFmpeg(b.coreNode, b.lineup)
-	b.titles = &titleIndex{lineup: b.lineup, playout: b.schedules.Playout, videos: b.videos}
+	b.titles = newTitleIndex(b.lineup, b.schedules.Playout, b.videos.library, b.videos.currentAssets)
 	later.titles.bind(b.titles)
-	b.listings = &listingMerger{log: b.log, lineup: b.lineup, playout: b.schedules.Playout, others: b.others}
+	b.listings = newListingMerger(b.lineup, b.schedules.Playout, b.others, b.log)
 	later.listings.bind(b.listings)
-	b.catalog, err = openCatalog(b.env, cfg, catalogOptions{
+	b.catalog, err = openCatalog(catalogOptions{
+		config:     b.env.config,
 		records:    b.records.store,
 		lineup:     b.lineup,
 		titles:     b.titles,
-		videos:     b.videos,
-		schedules:  b.schedules,
+		library:    b.videos.library,
+		schedules:  b.schedules.Playout,
 		listings:   b.listings,
 		others:     b.others,
 		encryption: b.encryption.service,
 		sources:    b.sources,
 		accounts:   b.subscribers.Accounts,
 		packages:   b.subscribers.Packages,
-		jobs:       &later.jobs,
-		rights:     &later.rights,
+		assets:     b.videos.currentAssets,
+		makeAsset: func(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
+			return later.jobs.get().MakeAsset(ctx, r)
+		},
+		rights:     later.rights.get,
+		readAfter:  b.life.viewersServed,
+		withEdge:   b.transport != nil,
+		log:        b.log,
+		registerer: b.registry,
 	})
 	if err != nil {
 		return err
@@ -341,7 +350,7 @@ func (b *originNode) servePeer(cfg *config.Peer, replica replication, mover *sto
 func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Handler, error) {
 	own := b.channels.origin
 	b.life.background("timers", own.Run)
-	b.others.sharePast(b.env, own, b.schedules.Playout)
+	b.sharePast()
 	public, err := b.videos.serve(b.env, own, b.others.fleet)
 	if err != nil {
 		return nil, err
@@ -386,23 +395,33 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 		listings: b.listings,
 		packages: b.subscribers.Packages,
 	})
-	return b.catalog.serve(b.env, cfg, next)
+	next = b.catalog.served.Replays(next)
+	if cfg.Catalog.Serve {
+		next = b.catalog.served.Viewers(next)
+	}
+	b.env.warnOf(b.catalog.served.Warnings)
+	b.life.background("catalogue", b.catalog.served.Run)
+	b.life.background("backlog of the catalogue", b.catalog.clearBacklog)
+	if b.others.inFleet {
+		b.life.background("listings for the fleet", b.lineup.ReportGone)
+	}
+
+	logos, err := b.catalog.openImages(next)
+	if err != nil {
+		return nil, err
+	}
+	b.life.onStopBounded("images", logos.Close)
+	b.env.route(admin.ImageRoutes(logos)...)
+	return logos.Viewers(next), nil
 }
 
 // openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
-func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights]) *directory.Server {
-	b.rights = serveRights(b.env, cfg, rightsOptions{
-		records:   b.records,
-		titles:    b.titles,
-		videos:    b.videos,
-		catalog:   b.catalog.served,
-		packages:  b.subscribers.Packages,
-		countries: b.countries,
-	})
+func (b *originNode) openDirectory(cfg *config.Origin, later *late[territories.Registry]) *directory.Server {
+	b.rights = b.serveRights(cfg)
 	later.bind(b.rights)
-	source := channelDirectory(b.others.fleet, b.titles, b.lineup)
+	source := b.titles.directory(b.others.fleet)
 	source = b.encryption.service.Announcing(source)
-	source = b.rights.announcing(source, b.encryption.service.HasHeard)
+	source = b.rights.Announcing(source, b.encryption.service.HasHeard)
 	source = b.removals.Announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
 	source = b.watermarks.Announcing(source, func() []string { return secretsOfEdges(b.env.config()) })
@@ -412,7 +431,7 @@ func (b *originNode) openDirectory(cfg *config.Origin, later *late[titleRights])
 func (b *originNode) serveViewers(cfg *config.Origin, public web.Handler, dir *directory.Server,
 	stragglers *secrets.Stragglers) (err error) {
 	b.delivery, err = openDelivery(b.env, cfg, deliveryOptions{
-		media:       b.rights.marking(b.channels.viewers(public)),
+		media:       b.rights.Marking(b.channels.viewers(public)),
 		keys:        b.keys,
 		directory:   dir,
 		subscribers: b.subscribers.Feed,

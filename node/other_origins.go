@@ -4,7 +4,6 @@ import (
 	"weir/internal/transport/web"
 	"weir/origin"
 	"weir/origin/fleet"
-	"weir/origin/playout"
 )
 
 // otherOrigins reaches the other origins of a pair or a fleet, and says which of them does a job.
@@ -17,20 +16,22 @@ type otherOrigins struct {
 	siblings *fleet.Siblings
 }
 
+// enterFleet has all further calls go to the origins of a fleet.
 func (o *otherOrigins) enterFleet(f *fleet.Fleet) {
 	o.fleet = f
 	o.siblings = fleet.NewSiblings(f)
 }
 
 // sharePast offers the origin's DVR, its assets and what its schedules have aired to the other origins of its fleet.
-func (o *otherOrigins) sharePast(env *originEnv, own *origin.Origin, schedules *playout.Playout) {
+func (b *originNode) sharePast() {
+	o, own := b.others, b.channels.origin
 	if o.fleet == nil {
 		return
 	}
-	env.life.background("other origins of the fleet", o.siblings.Run)
+	b.life.background("other origins of the fleet", o.siblings.Run)
 	o.fleet.Offer(fleet.Recorded, own.FleetHandler())
-	o.fleet.Offer(fleet.Schedules, schedules.Shared())
-	env.warnOf(own.AssetWarnings)
+	o.fleet.Offer(fleet.Schedules, b.schedules.Shared())
+	b.env.warnOf(own.AssetWarnings)
 }
 
 // clients returns how a part reaches a service of the fleet's other origins; nil: the origin is in no fleet.

@@ -17,7 +17,7 @@ import (
 // a reload can give it a peer.
 type peerClient struct {
 	config  func() *config.Origin // in force
-	origin  *late[origin.Origin]
+	status  func() origin.PeerStatus
 	current atomic.Pointer[pairing] // nil: the origin is alone
 
 	// ranAlone says that the origin has had no peer at some time since its start. It then waits for no peer's records.
@@ -32,8 +32,9 @@ type pairing struct {
 
 var errNoPeer = errors.New("this origin has no peer (peer.origins)")
 
-func newPeerClient(inForce func() *config.Origin, own *late[origin.Origin]) *peerClient {
-	p := &peerClient{config: inForce, origin: own}
+// newPeerClient returns a client without a connection. It does not call status yet.
+func newPeerClient(inForce func() *config.Origin, status func() origin.PeerStatus) *peerClient {
+	p := &peerClient{config: inForce, status: status}
 	p.ranAlone.Store(!p.isPaired())
 	return p
 }
@@ -46,8 +47,10 @@ func (p *peerClient) Serve(ctx context.Context, req *web.Request) (*web.Response
 	return nil, errNoPeer
 }
 
+// connect sends all further requests over a link.
 func (p *peerClient) connect(to *pairing) { p.current.Store(to) }
 
+// disconnect has the origin go on alone.
 func (p *peerClient) disconnect() {
 	p.current.Store(nil)
 	p.ranAlone.Store(true)
@@ -56,10 +59,11 @@ func (p *peerClient) disconnect() {
 // connection returns the one in force; nil: the origin is alone.
 func (p *peerClient) connection() *pairing { return p.current.Load() }
 
+// hasRunAlone reports whether the origin has had no peer at some time since its start.
+func (p *peerClient) hasRunAlone() bool { return p.ranAlone.Load() }
+
 // isPaired reports whether the origin is one of a pair now.
 func (p *peerClient) isPaired() bool { return p.config().Peer.On() }
-
-func (p *peerClient) status() origin.PeerStatus { return p.origin.get().PeerStatus() }
 
 // responds reports whether the origin is one of a pair whose other origin is not known to be away.
 func (p *peerClient) responds() bool { return p.isPaired() && p.status().State != origin.PeerAway }

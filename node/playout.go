@@ -210,13 +210,13 @@ func (p *scheduledChannels) warnings(l *channels.Lineup) problem.List {
 }
 
 // guide returns the programmes of a scheduled channel, and its status.
-func (p *scheduledChannels) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
-	s, ok := p.Status(channel)
+func (p *catalogFeed) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
+	s, ok := p.schedules.Status(channel)
 	if !ok {
 		return nil, s
 	}
 	return func(from, to time.Time) (list []catalog.Programme) {
-		for _, a := range p.Airings(channel, from, to, maxGuide) {
+		for _, a := range p.schedules.Airings(channel, from, to, maxGuide) {
 			if start, end := a.Start.Round(time.Second), a.End.Round(time.Second); end.After(start) {
 				list = append(list, catalog.Programme{Start: start, End: end, Film: a.Programme})
 			}

@@ -153,7 +153,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 
 // pulled reports whether the records have what the other origin of a pair has, or need not wait for it.
 func (r *recordStore) pulled() bool {
-	return r.database != nil || r.peer.ranAlone.Load() || r.embedded.Mirror().Pulled()
+	return r.database != nil || r.peer.hasRunAlone() || r.embedded.Mirror().Pulled()
 }
 
 // isInSync reports whether the origin has all that the other origin of its pair has.

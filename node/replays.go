@@ -28,13 +28,13 @@ func (p *catalogFeed) pins(channels []string) map[string]origin.Pin {
 
 // cutAgain is cut for a programme that has gone on.
 func (p *catalogFeed) cutAgain(ctx context.Context, name, channel string, start, end time.Time) error {
-	_, err := p.jobs.get().MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end, Again: true})
+	_, err := p.makeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end, Again: true})
 	return err
 }
 
 // audienceOf returns which packages name a channel, and its rights.
 func (p *catalogFeed) audienceOf(ctx context.Context, channel string) (a catalog.Audience, _ error) {
-	state, err := p.rights.get().registry.Now(ctx)
+	state, err := p.rights().Now(ctx)
 	if err != nil {
 		return a, err
 	}
@@ -54,7 +54,7 @@ func (p *catalogFeed) admit(ctx context.Context, name string, a catalog.Audience
 		return err
 	}
 	set.Everywhere = len(a.Countries) == 0 // else it would take the countries of the channel's next event
-	if err := p.rights.get().registry.Set(ctx, policy.Video+name, "", &set); err != nil {
+	if err := p.rights().Set(ctx, policy.Video+name, "", &set); err != nil {
 		return err
 	}
 	var failed error

@@ -9,21 +9,29 @@ import (
 	"weir/internal/media"
 	"weir/node/internal/titles/parts"
 	"weir/node/titles/channels"
+	"weir/origin/film"
+	"weir/origin/fleet"
 	"weir/origin/playout"
 	"weir/origin/policy"
 	"weir/origin/territories"
 )
 
-// A titleIndex answers questions about titles of any kind: live channels, scheduled channels, videos and assets.
+// A titleIndex answers questions about titles of any kind: live channels, scheduled channels, videos and recordings.
 type titleIndex struct {
 	lineup  *channels.Lineup
 	playout *playout.Playout
-	videos  *videoLibrary
+	library *film.Library
+	assets  func() fleet.LocalAssets
 	parts   parts.Index
 }
 
+// newTitleIndex returns the index of an origin's titles. It does not call assets yet.
+func newTitleIndex(l *channels.Lineup, schedules *playout.Playout, videos *film.Library, assets func() fleet.LocalAssets) *titleIndex {
+	return &titleIndex{lineup: l, playout: schedules, library: videos, assets: assets}
+}
+
 func (t *titleIndex) all() parts.Titles {
-	return parts.Titles{Lineup: t.lineup, Playout: t.playout, Library: t.videos.library, Assets: t.videos.assets}
+	return parts.Titles{Lineup: t.lineup, Playout: t.playout, Library: t.library, Assets: t.assets()}
 }
 
 // partsOf returns the titles whose media a title has.
@@ -94,6 +102,6 @@ func (t *titleIndex) relays() (all []territories.Relay) {
 
 // lacksMedia reports whether the origin has yet to copy videos or assets of other origins.
 func (t *titleIndex) lacksMedia() bool {
-	videos, _ := t.videos.library.Shared().Lacks() // the library's warnings say why
+	videos, _ := t.library.Shared().Lacks() // the library's warnings say why
 	return videos || t.lineup.Origin.LacksAssets()
 }

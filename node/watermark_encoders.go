@@ -15,28 +15,37 @@ import (
 // pictureKeyPath is where an origin's ingest listener gives the service's own encoders the key for their watermarks.
 const pictureKeyPath = "/-/watermark"
 
-// withPictureKey sends encoders their half of that key. Whoever has it can remove a watermark, so a partner's stream key does not get it.
+// withPictureKey sends encoders their half of the key for watermarks.
 func (in ingestChain) withPictureKey(keys *watermarks.Keys, auth *encoderAuth) ingestChain {
-	asks := func(req *web.Request) bool { return req.Path == pictureKeyPath && req.Method == http.MethodGet }
 	serve := func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if !asks(req) {
+		if !asksPictureKey(req) {
 			return in.handler.Serve(ctx, req)
 		}
-		if !auth.identify(req).Own {
-			return web.NewResponse(http.StatusForbidden, web.String("the key for watermarks is only for the service's own encoders\n"), "Cache-Control", "no-store"), nil
-		}
-		key, err := keys.Pictures(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return web.NewResponse(http.StatusOK, web.Bytes(key[:]), "Content-Type", "application/octet-stream", "Cache-Control", "no-store"), nil
+		return servePictureKey(ctx, keys, auth.identify(req).Own)
 	}
 	return ingestChain{handler: web.HandlerFunc(serve), beforeBody: func(req *web.Request) error {
-		if asks(req) {
+		if asksPictureKey(req) {
 			return nil
 		}
 		return in.beforeBody(req)
 	}}
+}
+
+// asksPictureKey reports whether a request to an ingest listener is for that key.
+func asksPictureKey(req *web.Request) bool {
+	return req.Path == pictureKeyPath && req.Method == http.MethodGet
+}
+
+// servePictureKey responds to such a request. Whoever has the key can remove a watermark, so a partner's encoder does not get it.
+func servePictureKey(ctx context.Context, keys *watermarks.Keys, isOwnEncoder bool) (*web.Response, error) {
+	if !isOwnEncoder {
+		return web.NewResponse(http.StatusForbidden, web.String("the key for watermarks is only for the service's own encoders\n"), "Cache-Control", "no-store"), nil
+	}
+	key, err := keys.Pictures(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(key[:]), "Content-Type", "application/octet-stream", "Cache-Control", "no-store"), nil
 }
 
 // pictureKeyOf returns a function that requests the key from each origin in turn.

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
+	"weir/internal/base/faultlog"
+	"weir/internal/base/loop"
 	"weir/internal/storage/records"
 )
 
@@ -159,4 +162,18 @@ func remnantsAfter(earlier *checked, now time.Time) map[string]remnant {
 	maps.Copy(all, earlier.inherited.remnants)
 	maps.DeleteFunc(all, func(_ string, x remnant) bool { return now.Sub(x.seen) > cacheLife })
 	return all
+}
+
+// WatchInputs keeps a record of which channels have titles of this service as inputs, until ctx is done.
+func (r *Registry) WatchInputs(ctx context.Context, relays func() []Relay, mayWrite func() bool, log *slog.Logger) error {
+	var faults faultlog.Log
+	for range loop.OnBeat(ctx, 2*time.Second) {
+		if !mayWrite() { // /-/ready reports that
+			continue
+		}
+		if err := r.NoteInputs(ctx, relays); err != nil && ctx.Err() == nil {
+			faults.Any("inputs").Warn(log, "cannot store which titles limit a channel's recordings to countries, retrying", "error", err)
+		}
+	}
+	return nil
 }

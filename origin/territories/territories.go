@@ -71,6 +71,8 @@ type Options struct {
 
 // A Registry is safe for concurrent use.
 type Registry struct {
+	recent atomic.Pointer[State] // is up to a second old
+
 	o     Options
 	feeds []*records.Feed
 
