@@ -153,7 +153,7 @@ func TestOverloadRefusesNewSessionsFirst(t *testing.T) {
 
 // A viewer must take a quarter of a rendition's bitrate, or what a reload makes of that.
 func TestMinRateIsShareOfBitrate(t *testing.T) {
-	cfg := edgeConfig("http://127.0.0.1:1")
+	cfg := config.DefaultEdge()
 	bitrate := int64(0)
 	rate := minRate(func(string) int64 { return bitrate }, func() *config.Edge { return cfg })
 	if n := rate("/live/news/hi/1.m4s"); n != 0 {

@@ -58,7 +58,7 @@ func (e *edgeNode) followDomain(ctx context.Context, o wire.FastOptions) error {
 	case l == nil && cfg.Domain.Name != "":
 		return e.openDomain(ctx, cfg, o)
 	case l == nil:
-	case cfg.Domain.Name == "" || len(l.life.failed) > 0:
+	case cfg.Domain.Name == "" || len(l.life.failure()) > 0:
 		ctx, cancel := context.WithTimeout(ctx, domainDrain)
 		defer cancel()
 		e.domain.close(ctx)

@@ -149,7 +149,7 @@ func (e *edgeNode) awaitEmpty() {
 		if left.IsEmpty() {
 			return
 		}
-		if e.membership.isOutdated.Load() || len(e.life.failed) > 0 { // it can serve them no longer
+		if e.membership.isOutdated.Load() || len(e.life.failure()) > 0 { // it can serve them no longer
 			break
 		}
 	}

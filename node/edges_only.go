@@ -13,9 +13,8 @@ import (
 	"weir/node/control/secrets"
 )
 
-// An origin's access check also admits CDNs, and with them every stranger. This file decides who gets more than viewers may have.
-
 // forEdges returns a handler that keeps the directory, which names hidden titles, and content keys from all but edges.
+// The access check also admits CDNs, and with them every stranger.
 func (d *delivery) forEdges(next web.Handler) web.Handler {
 	withDirectory := d.directory.Before(next)
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -41,6 +40,7 @@ func isEdge(req *web.Request, cfg *config.Origin) bool {
 	return cfg.Access.Mode != config.AccessOpen || req.Remote.Addr().IsLoopback()
 }
 
+// sendsKeyOfCDN reports whether a request has a pull key that the config gives to a CDN.
 func sendsKeyOfCDN(req *web.Request, cfg *config.Origin) bool {
 	return slices.ContainsFunc(cfg.Access.Keys, func(k config.Secret) bool { return reports.IsOfCDN(k.Name) && secrets.SendsPullKey(req, k.Secret) })
 }

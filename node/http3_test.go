@@ -18,7 +18,6 @@ import (
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/node/config"
-	"weir/node/system/listen"
 )
 
 // overQUIC is as authority.client, over HTTP/3.
@@ -197,12 +196,11 @@ func TestHTTP3SaysWhyItCannotStart(t *testing.T) {
 	cfg.SharePort = true
 	f("contradicts share_port")
 
-	tcp, taken, err := openTLSSockets(newLifecycle(nil), listen.Options{Address: testport.Loopback(t, 1)()}, &cfg.TLS)
+	taken, err := net.ListenPacket("udp", testport.Loopback(t, 1)())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer taken.socket.Close()
-	cfg.SharePort, cfg.TLS.Listen = false, tcp.Addr()
-	_ = tcp.Shutdown(t.Context())
+	defer taken.Close()
+	cfg.SharePort, cfg.TLS.Listen = false, taken.LocalAddr().String()
 	f("free for UDP too")
 }

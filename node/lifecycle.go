@@ -178,6 +178,9 @@ func (l *lifecycle) fail(err error) {
 	}
 }
 
+// failure has the error of the first part that has ended by itself.
+func (l *lifecycle) failure() <-chan error { return l.failed }
+
 // stop stops all parts, last to first, and logs those that failed to. A second call does nothing.
 func (l *lifecycle) stop(ctx context.Context) {
 	l.stopping.Store(true)

@@ -308,7 +308,7 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 		}
 	}
 	if failure == nil && ctx.Err() == nil {
-		n.core.state.set(ready)
+		n.core.state.SetReady()
 		n.noteStart()
 		n.core.state.SetUp()
 		n.core.log.Info("ready", append([]any{"node", n.core.name}, n.Addrs().logFields()...)...)
@@ -317,7 +317,7 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	}
 	if failure != nil {
 		n.core.log.Error("a part of the node failed: stopping", "error", failure)
-		n.core.state.set(draining)
+		n.core.state.SetStopping()
 		n.core.state.SetRestarting(false)
 		return failure
 	}
@@ -337,7 +337,7 @@ func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
 	select {
 	case <-event:
 	case <-ctx.Done():
-	case failure := <-n.core.life.failed:
+	case failure := <-n.core.life.failure():
 		return failure
 	}
 	return nil
@@ -345,7 +345,7 @@ func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
 
 // drainFor reports the node as not ready, and serves on while load balancers notice.
 func (n *Node) drainFor(delay time.Duration) {
-	n.core.state.set(draining)
+	n.core.state.SetStopping()
 	n.core.log.Info("stopping: not ready any more", "node", n.core.name, "drain_delay", delay)
 	n.leaveFleet()
 	if delay == 0 {
@@ -358,7 +358,7 @@ func (n *Node) drainFor(delay time.Duration) {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-n.core.life.failed:
+	case <-n.core.life.failure():
 	}
 }
 
@@ -422,7 +422,11 @@ func (s *state) phase() phase {
 	return ready
 }
 
-func (s *state) set(p phase) { s.current.Store(int32(p)) }
+// SetReady notes that all parts serve.
+func (s *state) SetReady() { s.current.Store(int32(ready)) }
+
+// SetStopping notes that the node has begun to stop.
+func (s *state) SetStopping() { s.current.Store(int32(draining)) }
 
 // Ready reports whether the node should get traffic.
 func (s *state) Ready() bool { return s.phase() == ready }
@@ -430,7 +434,7 @@ func (s *state) Ready() bool { return s.phase() == ready }
 // Up is closed when the node has started.
 func (s *state) Up() <-chan struct{} { return s.up }
 
-// SetUp closes that channel.
+// SetUp closes the channel of Up.
 func (s *state) SetUp() { close(s.up) }
 
 // Restarting reports whether the node stops for a restart.

@@ -230,7 +230,7 @@ func TestReadinessWaitsForTheCatchUpAlone(t *testing.T) {
 	var s state
 	var caughtUp bool
 	s.caughtUp.Store(new(func() bool { return caughtUp }))
-	s.set(ready)
+	s.SetReady()
 	if got := s.status(admin.Status{}); s.Ready() || s.Draining() || len(got.Reasons) != 1 || !strings.Contains(got.Reasons[0], "catching up") {
 		t.Errorf("while it catches up: %+v", got)
 	}

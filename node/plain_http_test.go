@@ -13,7 +13,8 @@ import (
 func TestThePullKeyStaysOffTheInternetByDefault(t *testing.T) {
 	f := func(key string, trust, want bool) {
 		t.Helper()
-		c := edgeConfig("http://origin.example")
+		c := config.DefaultEdge()
+		c.Origins = []string{"http://origin.example"}
 		c.OriginKey = key
 		c.Fetch.TrustNetwork = c.Fetch.TrustNetwork || trust
 		if o, err := requestSettings(c); err != nil || o.Private != want {

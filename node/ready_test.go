@@ -86,7 +86,7 @@ func TestAnEdgeIsReadyOnlyWhenItAdmitsSubscribers(t *testing.T) {
 func TestAnEdgeWithoutSubscribersStaysUnready(t *testing.T) {
 	lacks := true
 	s := state{lacksSubscribers: func() bool { return lacks }}
-	s.set(ready)
+	s.SetReady()
 	if got := s.status(admin.Status{}); s.Ready() || s.Draining() || got.State != "starting" {
 		t.Errorf("without subscribers: %+v", got)
 	}

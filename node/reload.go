@@ -111,7 +111,7 @@ func reload[C any](log *slog.Logger, m *metrics, reread func() (*C, error), stag
 }
 
 // stage adds to c what puts in force those keys of next that can change while the node runs.
-func (l *live[C]) stage(c *changes, next *C) (done Applied, err error) {
+func (l *live[C]) stage(c *changes, next *C) (done api.Reload, err error) {
 	var running []string
 	if l.running != nil {
 		running = l.running()

@@ -185,7 +185,7 @@ func (s *serveNode) edgeConfig(cfg *config.Serve) *config.Edge {
 }
 
 // stage gets ready what a reload changes of both parts.
-func (s *serveNode) stage(c *changes, next *config.Serve) (done Applied, err error) {
+func (s *serveNode) stage(c *changes, next *config.Serve) (done api.Reload, err error) {
 	origin, err := s.stageOrigin(c, &next.Origin)
 	if err != nil {
 		return done, &PartError{"origin", err}
@@ -195,7 +195,7 @@ func (s *serveNode) stage(c *changes, next *config.Serve) (done Applied, err err
 		return done, &PartError{"edge", err}
 	}
 	c.add(func() { s.current.Store(next) }, nil)
-	return Applied{Live: fullKeys(origin.Live, edge.Live), Restart: fullKeys(origin.Restart, edge.Restart)}, nil
+	return api.Reload{Live: fullKeys(origin.Live, edge.Live), Restart: fullKeys(origin.Restart, edge.Restart)}, nil
 }
 
 // fullKeys returns the keys of both parts as weir.yaml has them.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"weir/internal/protocol/api"
 	"weir/internal/protocol/directory"
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
@@ -43,7 +44,7 @@ func (s *serveNode) openOuterListener(cfg *config.Origin) error {
 }
 
 // stageOrigin gets ready what a reload changes of the origin.
-func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (Applied, error) {
+func (s *serveNode) stageOrigin(c *changes, next *config.Origin) (api.Reload, error) {
 	old, own := s.origin.inForce().get(), *next
 	if s.outer.isSeparate {
 		own.Listen = old.Listen

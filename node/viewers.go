@@ -111,7 +111,7 @@ func (l *limitedPort) prepare(c *changes, old, new serverLimits) error {
 	if l == nil || old == new {
 		return nil
 	}
-	commit, discard, err := l.Prepare(l.servers(new))
+	commit, discard, err := l.Port.Prepare(l.servers(new))
 	if err == nil {
 		c.add(commit, discard)
 	}
