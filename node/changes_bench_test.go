@@ -47,7 +47,7 @@ func operateBeside(b *testing.B, cfg *config.Origin, others int) {
 	start(b, o, &record{}, nil)
 	c, err := api.New(api.Options{URL: "http://" + o.Addrs().Admin, Token: adminToken})
 	must(c, err)
-	f := o.origin.parts().Others.fleet
+	f := o.origin.parts().Others.Fleet
 	eventually(b, "the node is in its fleet", func() bool { return f == nil || f.Lineup().Room > 0 })
 	var list api.ImportRequest
 	for i := range others {

@@ -16,6 +16,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node/config"
+	"weir/node/internal/titles/catalogfeed"
 )
 
 // An operator with a partner's long list adds, changes and removes a channel as quickly as one with a short list. A pass
@@ -173,7 +174,7 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	defer o.Close()
 	parts := o.origin.parts()
 	all := map[string]json.RawMessage{}
-	for i := range 3*relistAtOnce + 1 {
+	for i := range 3*catalogfeed.RelistAtOnce + 1 {
 		all[fmt.Sprint("c", i)] = []byte(`{"input": "http://127.0.0.1:9/"}`)
 	}
 	if err := parts.Added.DefineAll(all); err != nil {
@@ -188,10 +189,10 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 	lacking := func() int {
 		return len(slices.DeleteFunc(parts.Added.Names(), func(name string) bool { return listing(name).Description == "New" }))
 	}
-	if n := len(all) - lacking(); n != relistAtOnce {
+	if n := len(all) - lacking(); n != catalogfeed.RelistAtOnce {
 		t.Errorf("a request has waited for %d channels", n)
 	}
-	go parts.Feed.clearBacklog(t.Context())
+	go parts.Feed.Run(t.Context())
 	eventually(t, "the others follow without a request", func() bool { return lacking() == 0 })
 }
 

@@ -14,6 +14,7 @@ import (
 	"weir/bench/fixture/keyserver"
 	"weir/bench/tier"
 	"weir/node/config"
+	"weir/node/control/secrets"
 	"weir/origin/backup"
 )
 
@@ -146,7 +147,7 @@ func TestARestoreBringsTheSecretBack(t *testing.T) {
 	must(backup.Make(t.Context(), store, saved, func(_, _ int64) {}))
 
 	must(nil, os.Remove(store.SecretFile))
-	if _, err := CheckContentSecret(t.Context(), c); err == nil || !strings.Contains(err.Error(), "drm.replaces_secret") {
+	if _, err := secrets.CheckContentSecret(t.Context(), c); err == nil || !strings.Contains(err.Error(), "drm.replaces_secret") {
 		t.Errorf("the check of a lost secret: %v", err)
 	}
 	lost := startOrigin(t, c)
@@ -191,9 +192,9 @@ func TestAnOriginThatJoinsAFleetKeepsItsSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Channels.Defaults.Encryption = "cbcs"
-	alone, _ := CheckContentSecret(t.Context(), c)
+	alone, _ := secrets.CheckContentSecret(t.Context(), c)
 	c.Database = "postgres://weir@127.0.0.1:1/weir"
-	if id, err := CheckContentSecret(t.Context(), c); id != alone || id == "" {
+	if id, err := secrets.CheckContentSecret(t.Context(), c); id != alone || id == "" {
 		t.Errorf("%q, and %q before: %v", id, alone, err)
 	}
 }

@@ -31,7 +31,7 @@ func TestOnlyEdgesGetTheDirectory(t *testing.T) {
 		t.Helper()
 		cfg := &config.Origin{Access: config.Access{Mode: mode, Keys: []config.Secret{{Name: "edges", Secret: "e"}, {Name: "cdn", Secret: "c"}, {Name: "akamai", Secret: "a"}}}}
 		cfg.Subscribers = subscribers
-		if got := isEdge(&web.Request{Header: web.NewHeader(fields...), Remote: netip.MustParseAddrPort(from)}, cfg); got != want {
+		if got := reports.IsEdge(&web.Request{Header: web.NewHeader(fields...), Remote: netip.MustParseAddrPort(from)}, cfg); got != want {
 			t.Errorf("%s, from %s, with %q: it is an edge: %v", mode, from, fields, got)
 		}
 	}

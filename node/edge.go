@@ -33,6 +33,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/internal/transport/wire"
 	"weir/node/config"
+	"weir/node/control/secrets"
 	"weir/node/internal/viewers/player"
 	"weir/node/operations/admin"
 	"weir/node/system/listen"
@@ -54,7 +55,7 @@ func NewEdge(o Options[config.Edge]) (*Node, error) {
 	if o.Config.Upstreams() == 0 {
 		return nil, errors.New("origins: no origin is configured")
 	}
-	n.core.secrets.ledger, err = OpenLedger(nil, o.Config)
+	n.core.secrets.ledger, err = secrets.OpenLedger(nil, o.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL), or the database of their fleet")
 	}
 	layers := openLayers(n, &o, true)
-	if n.core.secrets.ledger, err = OpenEncodersLedger(o.Config.ChannelsFile(true)); err != nil {
+	if n.core.secrets.ledger, err = secrets.OpenEncodersLedger(o.Config.ChannelsFile(true)); err != nil {
 		return nil, err
 	}
 	var encoder *encodeNode
@@ -142,7 +142,7 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI, PictureKey: pictureKeyOf(origins)}
+	b.lineup = &channels.Lineup{Config: b.live.get, Added: byAPI, PictureKey: watermarks.PictureKeyOf(origins)}
 	if b.transcoder, err = channels.NewTranscoder(b.log, b.registry, b.lineup, origins...); err != nil {
 		return err
 	}

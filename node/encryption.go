@@ -11,7 +11,10 @@ import (
 	"weir/internal/storage/blob"
 	"weir/internal/storage/records"
 	"weir/node/config"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/titles/encryption"
+	"weir/node/internal/titles/listings"
+	"weir/node/internal/titles/titleindex"
 	"weir/node/operations/admin"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -34,12 +37,12 @@ type encryptionOptions struct {
 	records *recordStore
 	bucket  blob.Store // nil: no store.s3
 	keys    *drm.Keys
-	others  *otherOrigins
+	others  *peers.Origins
 
 	// These are made with the encrypter or the policy.
 	videos   *late[videoLibrary]
-	titles   *late[titleIndex]
-	listings *late[listingMerger]
+	titles   *late[titleindex.Index]
+	listings *late[listings.Merger]
 	catalog  *late[catalog.Catalog]
 	finder   *late[programmeSource] // of all titles, in the clear
 }
@@ -52,7 +55,7 @@ func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*t
 	}
 	p.Configure(cfg.EncryptionRules())
 	env.onReload(func(next *config.Origin) { p.Configure(next.EncryptionRules()) })
-	if !o.others.inFleet { // a fleet has the rules among its listings
+	if !o.others.InFleet { // a fleet has the rules among its listings
 		e.pair = policy.NewShared(p)
 		env.shareWithPeer(e.pair)
 	}
@@ -63,12 +66,12 @@ func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*t
 		Encrypter:        e.encrypter,
 		Keys:             o.keys,
 		Config:           env.config,
-		Others:           o.others.encryptionPeers,
-		AbilitiesChanged: o.others.refreshOffer,
+		Others:           o.others.EncryptionPeers,
+		AbilitiesChanged: o.others.RefreshOffer,
 		HasMetOthers:     func() bool { return o.videos.get().hasMetOthers() },
-		FollowFleet:      func() { o.listings.get().refresh() },
+		FollowFleet:      func() { o.listings.get().Refresh() },
 		Finder:           func() media.Finder { return o.finder.get() },
-		Running:          func() []string { return o.titles.get().running() },
+		Running:          func() []string { return o.titles.get().Running() },
 		HasVideo:         func(name string) bool { return o.videos.get().has(name) },
 		Log:              env.log,
 	})
@@ -87,9 +90,9 @@ func (e *titleEncryption) openPolicy(cfg *config.Origin, log *slog.Logger) (*pol
 		Records:         e.records.store,
 		Witness:         witness,
 		Known:           e.hasHeardOthers,
-		Parts:           func(title string) []string { return e.titles.get().partsOf(title) },
-		Composed:        func() []string { return e.titles.get().composed() },
-		PartsRevision:   func() uint64 { return e.titles.get().partsRevision() },
+		Parts:           func(title string) []string { return e.titles.get().PartsOf(title) },
+		Composed:        func() []string { return e.titles.get().Composed() },
+		PartsRevision:   func() uint64 { return e.titles.get().PartsRevision() },
 		LibraryRevision: func() uint64 { return e.catalog.get().FilmsRevision() },
 		Allow:           func(ctx context.Context, t policy.Trial) error { return e.service.Allow(ctx, t) },
 		Library:         func() policy.Library { return e.catalog.get().Overview() },
@@ -127,7 +130,7 @@ func (e *titleEncryption) witness(cfg *config.Origin, log *slog.Logger) (policy.
 
 // forgetPeer drops the rules that came from the config file of the other origin of a pair.
 func (e *titleEncryption) forgetPeer() {
-	if !e.others.inFleet {
+	if !e.others.InFleet {
 		e.service.Policy.Learn()
 	}
 }
@@ -139,7 +142,7 @@ func (e *titleEncryption) serve(env *originEnv, ofChannels, others []admin.Route
 	a := admin.Encryption{Policy: s.Policy, Catalog: e.catalog.get(), Keys: e.keys,
 		CheckName: config.CheckChannelName, Problem: s.WhyNotEncrypted}
 	others = append(a.Marking(others, s.WhyUnserved), a.Routes()...)
-	if f := e.others.fleet; f != nil {
+	if f := e.others.Fleet; f != nil {
 		f.Offer(fleet.Encryption, s)
 	}
 	env.life.background("encryption", s.Watch)
@@ -149,9 +152,9 @@ func (e *titleEncryption) serve(env *originEnv, ofChannels, others []admin.Route
 
 // hasHeardOthers reports whether the origin has the settings of its fleet and its pair, or has found its peer away.
 func (e *titleEncryption) hasHeardOthers() bool {
-	if e.others.fleet != nil {
-		return e.listings.get().refresh() != nil
+	if e.others.Fleet != nil {
+		return e.listings.get().Refresh() != nil
 	}
-	s := e.others.peer.status()
+	s := e.others.Peer.Status()
 	return s.Ready || s.State != origin.PeerStarting && e.records.pulled() && !slices.Contains(s.Behind, e.pair.Name())
 }

@@ -12,6 +12,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/origin"
+	"weir/origin/backup"
 	"weir/origin/encrypt"
 	"weir/origin/film"
 	"weir/origin/fleet"
@@ -38,9 +39,9 @@ func openVideoLibrary(env *originEnv, cfg *config.Origin, stores objectStores, r
 	v = &videoLibrary{records: r, hasStore: stores.objects != nil}
 	o := film.Options{Store: stores.objects, Records: r.store, Exclusive: stores.bucket == nil, Assets: v.assetNames,
 		Encrypter: encrypter, Log: env.log, Registerer: env.registry}
-	hold := &backupHold{dir: cfg.Store.Dir}
-	o.Paused = hold.isOn
-	env.warnOf(hold.warnings)
+	hold := &backup.Hold{Dir: cfg.Store.Dir}
+	o.Paused = hold.IsOn
+	env.warnOf(hold.Warnings)
 	if stores.bucket != nil {
 		o.Former = stores.disk
 	}

@@ -87,7 +87,7 @@ func (n *coreNode) peerMachine() web.Handler {
 	})
 }
 
-// enterFleet has the node's services reach the other nodes of a fleet, in which it has that name.
+// EnterFleet has the node's services reach the other nodes of a fleet, in which it has that name.
 func (n *coreNode) enterFleet(f *fleet.Fleet, name string) {
 	n.shareHealth(f, name)
 	n.shareSecrets(f)

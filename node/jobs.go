@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	"weir/node/control/membership"
 	"weir/node/internal/titles/encryption"
 	"weir/node/operations/admin"
+	"weir/node/system/resources"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
@@ -68,11 +68,11 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
 	}
 	if cfg.VOD.OnOrigin {
-		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
+		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit())
 	}
 	if p.fleet != nil {
 		o.Fleet = &jobs.Fleet{Name: p.fleet.Name(), Database: p.records.database, Bucket: p.bucket,
-			Alive: p.fleet.Alive, Takes: hasFFmpeg(cfg)}
+			Alive: p.fleet.Alive, Takes: config.HasFFmpeg(cfg)}
 	}
 	q, err := jobs.Open(o)
 	if err != nil {
@@ -111,14 +111,9 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 // fleetPublisher stands for a publisher and their key between the nodes of a fleet, whose listener admits no others.
 const fleetPublisher = "fleet"
 
-func hasFFmpeg(cfg *config.Origin) bool {
-	_, err := exec.LookPath(cfg.Encoder.FFmpeg)
-	return err == nil
-}
-
 // encodeForFleet has w encode pieces of the other origins' jobs, if this node encodes.
 func encodeForFleet(life *lifecycle, log *slog.Logger, cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
-	if !cfg.Fleet.Encode || !hasFFmpeg(cfg) {
+	if !cfg.Fleet.Encode || !config.HasFFmpeg(cfg) {
 		return
 	}
 	busy := jobs.Busy(f.Records())
@@ -220,7 +215,7 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 
 // encodeFilms has an encoder work on the videos of its origins. Outside a fleet they decide whether its key may.
 func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
-	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
+	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
 	if f := b.lineup.Fleet; f != nil {
 		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(cfg, b.log)}
 		encodeForFleet(b.life, b.log, cfg, f, w)

@@ -18,6 +18,7 @@ import (
 	"weir/node/config"
 	"weir/node/control/membership"
 	"weir/node/control/secrets"
+	"weir/node/control/settings"
 	"weir/node/internal/control/operators"
 	"weir/node/operations/admin"
 	"weir/node/operations/drain"
@@ -175,12 +176,12 @@ func (s *serveNode) filesFor(role string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	switch role {
 	case api.PartEncoder:
-		files[SettingsFile(&theirs.Origin, true)] = s.settings.Copy(api.OnEncoder)
+		files[settings.FileOf(&theirs.Origin, true)] = s.settings.Copy(api.OnEncoder)
 		return files, nil
 	case api.PartEdge:
-		files[SettingsFile(&theirs.Edge, false)] = s.settings.Copy(api.OnEdge)
+		files[settings.FileOf(&theirs.Edge, false)] = s.settings.Copy(api.OnEdge)
 	case api.PartOrigin:
-		files[SettingsFile(&theirs, false)] = s.settings.Copy(api.OnAll)
+		files[settings.FileOf(&theirs, false)] = s.settings.Copy(api.OnAll)
 	}
 	for _, name := range []string{secrets.FileName, secrets.KeyFileName} { // by which former links still play
 		text, err := os.ReadFile(s.edge.inForce().get().StateFile(name))

@@ -29,7 +29,7 @@ func (s *pairSite) joinsFleet(database string, earlier []*pairSite, lines ...str
 	s.t.Helper()
 	s.operated(append(lines, "database: '"+database+"'", fmt.Sprintf("fleet: {name: origin%d, listen: 127.0.0.1:0}", len(earlier)))...)
 	for _, o := range append(earlier, s) {
-		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.parts().Others.encryptionPeers()) == len(earlier) })
+		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.parts().Others.EncryptionPeers()) == len(earlier) })
 	}
 }
 
@@ -91,11 +91,11 @@ func TestAnOriginWithoutTheSecretGetsNoEncryptedChannel(t *testing.T) {
 	keyTags(t, a.Addrs().Viewers)
 	b.joinsFleet(database, []*pairSite{a})
 	eventually(t, "the fleet knows what the second origin lacks", func() bool {
-		return strings.Contains(fmt.Sprint(a.origin.parts().Others.fleet.CanSpare("origin0")), "origin1 lacks the secret")
+		return strings.Contains(fmt.Sprint(a.origin.parts().Others.Fleet.CanSpare("origin0")), "origin1 lacks the secret")
 	})
 	for name, want := range map[string]string{"pay": "origin0", "free": "origin1"} {
 		pushClip(t, b.Addrs().Ingest, "", name)
-		if got := b.origin.parts().Others.fleet.Placement(name).Origin; got != want {
+		if got := b.origin.parts().Others.Fleet.Placement(name).Origin; got != want {
 			t.Errorf("%s is on %s", name, got)
 		}
 	}
@@ -126,8 +126,8 @@ func TestAChannelLeavesAnOriginWhoseKeyServerFails(t *testing.T) {
 	pushClip(t, a.Addrs().Ingest, "", "free")
 	eventually(t, "the key server fails", a.origin.parts().Keys.LacksKeyServer)
 	b := join(false, a)
-	eventually(t, "the encrypted channel moves", func() bool { return b.origin.parts().Others.fleet.Placement("news").Origin == "origin1" })
-	if got := b.origin.parts().Others.fleet.Placement("free").Origin; got != "origin0" {
+	eventually(t, "the encrypted channel moves", func() bool { return b.origin.parts().Others.Fleet.Placement("news").Origin == "origin1" })
+	if got := b.origin.parts().Others.Fleet.Placement("free").Origin; got != "origin0" {
 		t.Errorf("the clear channel is on %s", got)
 	}
 }
@@ -209,9 +209,9 @@ func TestACodecThatNoNodeHasIsRefused(t *testing.T) {
 		wantOffAir(t, define(r, map[string]any{"codec": "hevc"}), "FFmpeg without libx265")
 	}
 	second := run("ffmpeg", database)
-	eventually(t, "the fleet has the codec", func() bool { return first.origin.parts().Others.fleet.CanEncode("news", "hevc") == nil })
+	eventually(t, "the fleet has the codec", func() bool { return first.origin.parts().Others.Fleet.CanEncode("news", "hevc") == nil })
 	if err := define(first, map[string]any{"codec": "hevc"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.parts().Others.fleet.Encodes("news") })
+	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.parts().Others.Fleet.Encodes("news") })
 }

@@ -11,10 +11,15 @@ import (
 	"weir/internal/transport/handover"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/control/secrets"
 	"weir/node/control/settings"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/operations/journal"
+	"weir/node/internal/titles/catalogfeed"
+	"weir/node/internal/titles/listings"
 	"weir/node/internal/titles/publishers"
 	"weir/node/internal/titles/sources"
+	"weir/node/internal/titles/titleindex"
 	"weir/node/operations/admin"
 	"weir/node/titles/channels"
 	"weir/node/titles/watermarks"
@@ -38,7 +43,7 @@ func NewOrigin(o Options[config.Origin]) (*Node, error) {
 	if err := o.Config.Check(); err != nil {
 		return nil, err
 	}
-	n.core.secrets.ledger, err = OpenLedger(o.Config, nil)
+	n.core.secrets.ledger, err = secrets.OpenLedger(o.Config, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -102,12 +107,12 @@ type originParts struct {
 	Videos     *film.Library
 	Schedules  *playout.Playout
 	Catalog    *catalog.Catalog
-	Feed       *catalogFeed // of the catalogue
+	Feed       *catalogfeed.Feed // of the catalogue
 	Keys       *drm.Keys
 	Watermarks *watermarks.Keys
 	Publishers *publishers.Keys
 	Profiles   *profiles.Server // nil: the origin has no subscribers
-	Others     *otherOrigins
+	Others     *peers.Origins
 
 	// FollowChannels puts in force what a restore has written into the records.
 	FollowChannels func(ctx context.Context, started []string) error
@@ -116,7 +121,7 @@ type originParts struct {
 // parts returns the origin's parts.
 func (b *originNode) parts() originParts {
 	return originParts{Origin: b.channels.origin, Records: b.records.store, Database: b.records.database, Added: b.records.added,
-		Transcoder: b.channels.transcoder, Videos: b.videos.library, Schedules: b.schedules.Playout, Catalog: b.catalog.served,
+		Transcoder: b.channels.transcoder, Videos: b.videos.library, Schedules: b.schedules.Playout, Catalog: b.catalog.Catalog,
 		Keys: b.keys, Watermarks: b.watermarks, Publishers: &b.publishers, Profiles: b.profiles, Others: b.others,
 		Feed: b.catalog, FollowChannels: b.followChannelRecords}
 }
@@ -135,7 +140,7 @@ type originNode struct {
 	records *recordStore
 	sources *sources.Store
 	editor  *settings.Editor
-	others  *otherOrigins
+	others  *peers.Origins
 	pair    *pairLink
 
 	// Who may publish and watch.
@@ -152,9 +157,9 @@ type originNode struct {
 	videos    *videoLibrary
 	schedules *scheduledChannels
 	lineup    *channels.Lineup
-	titles    *titleIndex
-	listings  *listingMerger
-	catalog   *catalogFeed
+	titles    *titleindex.Index
+	listings  *listings.Merger
+	catalog   *catalogfeed.Feed
 	channels  *liveChannels
 	jobs      *videoJobs
 

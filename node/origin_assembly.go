@@ -13,10 +13,15 @@ import (
 	"weir/node/config"
 	"weir/node/control/reports"
 	"weir/node/control/secrets"
-	"weir/node/internal/operations/storemove"
+	"weir/node/internal/control/peers"
+	"weir/node/internal/titles/catalogfeed"
+	"weir/node/internal/titles/listings"
 	"weir/node/internal/titles/publishers"
+	"weir/node/internal/titles/titleindex"
 	"weir/node/operations/admin"
+	"weir/node/operations/storemove"
 	"weir/node/titles/channels"
+	"weir/node/titles/watermarks"
 	"weir/origin"
 	"weir/origin/backup"
 	"weir/origin/catalog"
@@ -27,8 +32,8 @@ import (
 // lateParts are the parts that some earlier part calls. That part receives only the references that it needs.
 type lateParts struct {
 	videos   late[videoLibrary]
-	titles   late[titleIndex]
-	listings late[listingMerger]
+	titles   late[titleindex.Index]
+	listings late[listings.Merger]
 	catalog  late[catalog.Catalog]
 	origin   late[origin.Origin]
 	checker  late[settingsChecker]
@@ -67,7 +72,7 @@ func (b *originNode) assemble(later *lateParts) error {
 		return err
 	}
 	b.env.shareWithPeer(demand)
-	replica := replication{client: b.others.peer, shared: b.env.shared, wrap: b.o.toPeer}
+	replica := replication{client: b.others.Peer, shared: b.env.shared, wrap: b.o.toPeer}
 	if err := b.openOrigin(cfg, slab, demand, replica, later); err != nil {
 		return err
 	}
@@ -90,7 +95,7 @@ func (b *originNode) assemble(later *lateParts) error {
 		return err
 	}
 	dir := b.openDirectory(cfg, &later.rights)
-	runContentKeys(b.env, b.keys, b.others.fleet)
+	runContentKeys(b.env, b.keys, b.others.Fleet)
 	stragglers := b.addSecrets()
 	b.addReports()
 	serveMover(b.env, mover)
@@ -127,17 +132,17 @@ func (b *originNode) openStores(cfg *config.Origin, later *lateParts) (err error
 	if err != nil {
 		return err
 	}
-	peer := newPeerClient(b.env.config, func() origin.PeerStatus { return later.origin.get().PeerStatus() })
+	peer := peers.NewPair(b.env.config, func() origin.PeerStatus { return later.origin.get().PeerStatus() })
 	b.records, err = b.openRecords(cfg, peer)
 	if err != nil {
 		return err
 	}
-	b.others = &otherOrigins{peer: peer, inFleet: b.records.database != nil}
+	b.others = &peers.Origins{Peer: peer, InFleet: b.records.database != nil}
 	b.sources = b.records.sources
 	return nil
 }
 
-func (b *originNode) openRecords(cfg *config.Origin, peer *peerClient) (*recordStore, error) {
+func (b *originNode) openRecords(cfg *config.Origin, peer *peers.Pair) (*recordStore, error) {
 	if cfg.DatabaseURL() == "" {
 		return openEmbeddedRecords(b.env, cfg, b.stores.bucket, peer)
 	}
@@ -204,37 +209,37 @@ func (b *originNode) openTitles(cfg *config.Origin, later *lateParts) (err error
 	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
 		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures}
 	carryFFmpeg(b.coreNode, b.lineup)
-	b.titles = newTitleIndex(b.lineup, b.schedules.Playout, b.videos.library, b.videos.currentAssets)
+	b.titles = titleindex.New(b.lineup, b.schedules.Playout, b.videos.library, b.videos.currentAssets)
 	later.titles.bind(b.titles)
-	b.listings = newListingMerger(b.lineup, b.schedules.Playout, b.others, b.log)
+	b.listings = listings.NewMerger(b.lineup, b.schedules.Playout, b.others, b.log)
 	later.listings.bind(b.listings)
-	b.catalog, err = openCatalog(catalogOptions{
-		config:     b.env.config,
-		records:    b.records.store,
-		lineup:     b.lineup,
-		titles:     b.titles,
-		library:    b.videos.library,
-		schedules:  b.schedules.Playout,
-		listings:   b.listings,
-		others:     b.others,
-		encryption: b.encryption.service,
-		sources:    b.sources,
-		accounts:   b.subscribers.Accounts,
-		packages:   b.subscribers.Packages,
-		assets:     b.videos.currentAssets,
-		makeAsset: func(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
+	b.catalog, err = catalogfeed.Open(catalogfeed.Options{
+		Config:     b.env.config,
+		Records:    b.records.store,
+		Lineup:     b.lineup,
+		Titles:     b.titles,
+		Library:    b.videos.library,
+		Schedules:  b.schedules.Playout,
+		Listings:   b.listings,
+		Others:     b.others,
+		Encryption: b.encryption.service,
+		Sources:    b.sources,
+		Accounts:   b.subscribers.Accounts,
+		Packages:   b.subscribers.Packages,
+		Assets:     b.videos.currentAssets,
+		MakeAsset: func(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
 			return later.jobs.get().MakeAsset(ctx, r)
 		},
-		rights:     later.rights.get,
-		readAfter:  b.life.viewersServed,
-		withEdge:   b.transport != nil,
-		log:        b.log,
-		registerer: b.registry,
+		Rights:     later.rights.get,
+		ReadAfter:  b.life.viewersServed,
+		WithEdge:   b.transport != nil,
+		Log:        b.log,
+		Registerer: b.registry,
 	})
 	if err != nil {
 		return err
 	}
-	later.catalog.bind(b.catalog.served)
+	later.catalog.bind(b.catalog.Catalog)
 	return nil
 }
 
@@ -247,7 +252,7 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Publishers:  b.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
 		Event:       b.lineup.Times,
-		Pins:        b.catalog.pins,
+		Pins:        b.catalog.Pins,
 		Grace:       dvrGrace,
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
@@ -257,8 +262,8 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 		Bucket:      b.stores.bucket,
 		MayWrite:    b.records.store.MayWrite,
 		Records:     b.records.store,
-		Fleet:       b.others.inFleet,
-		Others:      b.others.clients(fleet.Recorded),
+		Fleet:       b.others.InFleet,
+		Others:      b.others.Clients(fleet.Recorded),
 		Peer:        replica.peer(&cfg.Peer),
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
@@ -274,11 +279,11 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 	b.live.running = o.RunningChannels
 	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings, o.DepthWarnings)
 	if !b.o.private {
-		b.env.warnOf(func() problem.List { return bypassWarnings(b.env.config(), o.MarkedChannels) })
+		b.env.warnOf(func() problem.List { return watermarks.BypassWarnings(b.env.config(), o.MarkedChannels) })
 	}
 	b.life.onStop("store", func(context.Context) error { return o.Close() })
 	b.lineup.Origin = o
-	b.lineup.Peer = b.others.peer
+	b.lineup.Peer = b.others.Peer
 	b.lineup.SourceAccounts = b.sources.Account
 	b.lineup.IsTelevision = b.sources.IsTelevision
 	b.lineup.PeerEncoder = demand
@@ -290,19 +295,19 @@ func (b *originNode) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *ch
 func (b *originNode) openChannels(demand *channels.Demand, later *lateParts) (serveFleet func() error, err error) {
 	var transcoder late[channels.Transcoder]
 	serveFleet = func() error { return nil }
-	if b.others.inFleet {
+	if b.others.InFleet {
 		moved := func(names []string) { transcoder.get().FollowFleet(names) }
 		if serveFleet, err = joinFleet(b.coreNode, b.o.Config, b.records.database, b.lineup, moved); err != nil {
 			return nil, err
 		}
-		b.others.enterFleet(b.lineup.Fleet)
+		b.others.EnterFleet(b.lineup.Fleet)
 		b.env.warnOf(b.lineup.Fleet.Warnings)
 	}
 	if b.channels, err = newLiveChannels(b.env, b.lineup, demand); err != nil {
 		return nil, err
 	}
 	transcoder.bind(b.channels.transcoder)
-	b.lineup.Catalog = b.catalog.served
+	b.lineup.Catalog = b.catalog.Catalog
 	b.env.onPrepare(b.channels.refuseLosses)
 	later.checker.bind(&settingsChecker{layers: b.settings.layers, channels: b.channels,
 		encryption: b.encryption.service, edge: later.edge})
@@ -311,21 +316,21 @@ func (b *originNode) openChannels(demand *channels.Demand, later *lateParts) (se
 
 // servePeer lets the origin be one of a pair. If it starts as one, readiness waits for the catch-up.
 func (b *originNode) servePeer(cfg *config.Peer, replica replication, mover *storemove.Mover) (err error) {
-	peer := b.others.peer
-	if !b.others.inFleet { // a fleet has both among its nodes
-		b.health.otherNodes = peer.reachable
+	peer := b.others.Peer
+	if !b.others.InFleet { // a fleet has both among its nodes
+		b.health.otherNodes = peer.Reachable
 	}
 	b.liveAddrs = append(b.liveAddrs, func(a *Addrs) {
-		switch now := peer.connection(); {
+		switch now := peer.Connection(); {
 		case now == nil:
 		case b.isBehindEdge():
-			a.OriginPeer = now.addr
+			a.OriginPeer = now.Addr
 		default:
-			a.Peers = now.addr
+			a.Peers = now.Addr
 		}
 	})
 	if cfg.On() {
-		b.state.caughtUp.Store(new(func() bool { return peer.status().Ready }))
+		b.state.caughtUp.Store(new(func() bool { return peer.Status().Ready }))
 	}
 	router := &pairRouter{
 		machine:    b.peerMachine(),
@@ -351,19 +356,19 @@ func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Hand
 	own := b.channels.origin
 	b.life.background("timers", own.Run)
 	b.sharePast()
-	public, err := b.videos.serve(b.env, own, b.others.fleet)
+	public, err := b.videos.serve(b.env, own, b.others.Fleet)
 	if err != nil {
 		return nil, err
 	}
 	b.jobs, err = runVideoJobs(b.env, cfg, jobsOptions{
-		addImage:   b.catalog.addImage,
+		addImage:   b.catalog.AddImage,
 		origin:     own,
 		videos:     b.videos,
-		catalog:    b.catalog.served,
+		catalog:    b.catalog.Catalog,
 		encryption: b.encryption.service,
 		records:    b.records,
 		bucket:     b.stores.bucket,
-		fleet:      b.others.fleet,
+		fleet:      b.others.Fleet,
 	})
 	if err != nil {
 		return nil, err
@@ -376,7 +381,7 @@ func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Hand
 	finder := &programmeSource{Handler: public}
 	later.finder.bind(finder)
 	b.outputs = pushOutputs(b.env, &outputPlan{lineup: b.lineup, playout: b.schedules.Playout, others: b.others}, finder)
-	if f := b.others.fleet; f != nil {
+	if f := b.others.Fleet; f != nil {
 		public = b.schedules.withGeneration(f, public)
 	}
 	b.schedules.air(b.env, b.lineup, b.listings)
@@ -385,8 +390,8 @@ func (b *originNode) serveTitles(cfg *config.Origin, later *lateParts) (web.Hand
 
 // serveCatalog lets operators and partners' lists change what is listed. It returns next with what apps read.
 func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Handler, error) {
-	b.env.route(admin.CatalogRoutes(b.catalog.served)...)
-	b.env.route(admin.ScheduleRoutes(b.schedules.Playout, b.listings.scheduler(b.records.store), b.catalog.served)...)
+	b.env.route(admin.CatalogRoutes(b.catalog.Catalog)...)
+	b.env.route(admin.ScheduleRoutes(b.schedules.Playout, b.listings.Scheduler(b.records.store), b.catalog.Catalog)...)
 	serveSources(b.env, sourcesOptions{
 		store:    b.sources,
 		records:  b.records,
@@ -395,18 +400,18 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 		listings: b.listings,
 		packages: b.subscribers.Packages,
 	})
-	next = b.catalog.served.Replays(next)
+	next = b.catalog.Catalog.Replays(next)
 	if cfg.Catalog.Serve {
-		next = b.catalog.served.Viewers(next)
+		next = b.catalog.Catalog.Viewers(next)
 	}
-	b.env.warnOf(b.catalog.served.Warnings)
-	b.life.background("catalogue", b.catalog.served.Run)
-	b.life.background("backlog of the catalogue", b.catalog.clearBacklog)
-	if b.others.inFleet {
+	b.env.warnOf(b.catalog.Catalog.Warnings)
+	b.life.background("catalogue", b.catalog.Catalog.Run)
+	b.life.background("backlog of the catalogue", b.catalog.Run)
+	if b.others.InFleet {
 		b.life.background("listings for the fleet", b.lineup.ReportGone)
 	}
 
-	logos, err := b.catalog.openImages(next)
+	logos, err := b.catalog.OpenImages(next)
 	if err != nil {
 		return nil, err
 	}
@@ -419,12 +424,12 @@ func (b *originNode) serveCatalog(cfg *config.Origin, next web.Handler) (web.Han
 func (b *originNode) openDirectory(cfg *config.Origin, later *late[territories.Registry]) *directory.Server {
 	b.rights = b.serveRights(cfg)
 	later.bind(b.rights)
-	source := b.titles.directory(b.others.fleet)
+	source := b.titles.Directory(b.others.Fleet)
 	source = b.encryption.service.Announcing(source)
 	source = b.rights.Announcing(source, b.encryption.service.HasHeard)
 	source = b.removals.Announcing(source)
 	source = b.settings.Announcing(source, b.env.config)
-	source = b.watermarks.Announcing(source, func() []string { return secretsOfEdges(b.env.config()) })
+	source = b.watermarks.Announcing(source, func() []string { return reports.SecretsOfEdges(b.env.config()) })
 	return directory.NewServer(reports.Announcing(source))
 }
 
@@ -456,7 +461,7 @@ func (b *originNode) serveAPI() {
 	own := admin.ChannelRoutes(b.channels.origin, b.channels.transcoder)
 	own = admin.WithConfirmation(own, b.channels.transcoder)
 	own = admin.WithCosts(own, b.channels.transcoder)
-	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.scheduler(b.records.store))
+	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.Scheduler(b.records.store))
 	own, rest := b.encryption.serve(b.env, own, b.env.routes)
 	own = admin.WithOutputs(own, b.outputs.Status)
 	forwarder := newForwarder(b.log, b.lineup, b.records.database, b.jobs.queue)

@@ -20,6 +20,7 @@ import (
 	"weir/internal/transport/web"
 	"weir/node/config"
 	"weir/node/control/membership"
+	"weir/node/control/reports"
 	"weir/origin"
 )
 
@@ -117,7 +118,7 @@ func (o *originClients) origin(cfg *config.Edge, url string, client *upstream.Cl
 		proven = append(proven, cfg.Subscribers.Secret)
 	}
 	secrets := slices.DeleteFunc(append(cfg.Subscribers.Secrets(), cfg.OriginKey), func(s string) bool { return s == "" })
-	return edge.Origin{Name: url, Handler: asEdge(handler, proven...), Secrets: secrets}
+	return edge.Origin{Name: url, Handler: reports.AsEdge(handler, proven...), Secrets: secrets}
 }
 
 func (s *originSet) addBucket(d *dialer, requests upstream.Options) error {

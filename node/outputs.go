@@ -2,6 +2,7 @@ package node
 
 import (
 	"weir/internal/media"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/titles/encryption"
 	"weir/node/titles/channels"
 	"weir/origin"
@@ -13,7 +14,7 @@ import (
 type outputPlan struct {
 	lineup  *channels.Lineup
 	playout *playout.Playout
-	others  *otherOrigins
+	others  *peers.Origins
 
 	// Only targets uses what follows: its last result, and what that was made of.
 	last   map[string][]string
@@ -48,16 +49,16 @@ func (o *outputPlan) targets() map[string][]string {
 // pushes reports whether this origin is the one that pushes a channel on: in a pair the channel's leader, or for a
 // schedule the pair's arbiter.
 func (o *outputPlan) pushes(channel string) bool {
-	if o.others.isElsewhere(channel) {
+	if o.others.IsElsewhere(channel) {
 		return false
 	}
 	if o.playout.Has(channel) {
-		if o.others.fleet != nil { // every origin can play a schedule, also before it is placed
-			if p := o.others.fleet.Placement(channel); p == nil || p.Origin == "" {
+		if o.others.Fleet != nil { // every origin can play a schedule, also before it is placed
+			if p := o.others.Fleet.Placement(channel); p == nil || p.Origin == "" {
 				return false
 			}
 		}
-		s := o.others.peer.status()
+		s := o.others.Peer.Status()
 		return s.State == origin.PeerOff || s.State == origin.PeerAway || s.Ready && s.Arbiter
 	}
 	s, _ := o.lineup.Origin.Stream(channel) // the output of one that is not there waits for it

@@ -13,9 +13,10 @@ import (
 	"weir/node/config"
 	"weir/node/control/membership"
 	"weir/node/control/secrets"
-	"weir/node/internal/operations/storemove"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/titles/encryption"
 	"weir/node/operations/admin"
+	"weir/node/operations/storemove"
 	"weir/node/system/listen"
 	"weir/node/titles/channels"
 	"weir/origin"
@@ -35,7 +36,7 @@ type pairLink struct {
 }
 
 type pairOptions struct {
-	client     *peerClient
+	client     *peers.Pair
 	replica    replication
 	handler    web.Handler // responds to the other origin
 	channels   *liveChannels
@@ -82,7 +83,7 @@ func (p *pairLink) prepare(c *changes, old, new *config.Peer) error {
 		p.slot.prepare(c) // which stays empty
 		return nil
 	}
-	apply, err := p.client.connection().link.Prepare(linkSettings(new))
+	apply, err := p.client.Connection().Link.Prepare(linkSettings(new))
 	if err == nil {
 		c.add(apply, nil)
 	}
@@ -91,31 +92,31 @@ func (p *pairLink) prepare(c *changes, old, new *config.Peer) error {
 
 // prepareLink gets the link to the other origin ready, and the listener for it.
 func (p *pairLink) prepareLink(c *changes, cfg *config.Peer) (err error) {
-	next := new(pairing)
+	next := new(peers.Connection)
 	c.add(func() { // before the listener serves
-		p.client.connect(next)
+		p.client.Connect(next)
 		p.channels.origin.Pair(*p.replica.peer(cfg))
 	}, nil)
 	life := p.slot.prepare(c)
-	next.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: p.log, Registerer: p.registry, Router: p.transport.Router(membership.Pair)})
+	next.Link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: p.log, Registerer: p.registry, Router: p.transport.Router(membership.Pair)})
 	if err != nil {
 		return err
 	}
-	life.onStop("peer link", func(context.Context) error { next.link.Close(); return nil })
+	life.onStop("peer link", func(context.Context) error { next.Link.Close(); return nil })
 	ln, err := openPort(life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Sockets: p.sockets, Log: p.log}, tunnelOf(p.transport, membership.Pair))
 	if err != nil {
 		return err
 	}
-	next.addr = ln.Addr()
+	next.Addr = ln.Addr()
 	life.serve("peer listener", ln)
 	life.background("viewers of the other origin", p.channels.followPeer)
-	return ln.Replace(func(bool) (listen.Server, error) { return next.link.NewServer(p.handler) })
+	return ln.Replace(func(bool) (listen.Server, error) { return next.Link.NewServer(p.handler) })
 }
 
 // unpair has the origin go on alone.
 func (p *pairLink) unpair() {
 	p.channels.origin.Unpair()
-	p.client.disconnect()
+	p.client.Disconnect()
 	p.encryption.forgetPeer()
 }
 
@@ -125,20 +126,20 @@ func linkSettings(cfg *config.Peer) link.Settings {
 
 // status adds how the origin stands with the other one of its pair. A peer that is away leaves it ready.
 func (p *pairLink) status(s admin.Status) admin.Status {
-	now := p.client.connection()
+	now := p.client.Connection()
 	if now == nil {
 		return s
 	}
-	peer := p.client.status()
+	peer := p.client.Status()
 	s.Peer = &admin.PeerStatus{State: string(peer.State), Since: peer.Since, Behind: append([]string{}, peer.Behind...)}
 	if peer.State == origin.PeerAway {
 		warning := "the other origin is away, so this one has no backup"
-		if err := now.link.Failure(); err != nil {
+		if err := now.Link.Failure(); err != nil {
 			warning += ": " + err.Error()
 		}
 		s.Problems = append(s.Problems, problem.New(problem.PeerAway, "", warning))
 	}
-	s.Problems = slices.Concat(s.Problems, now.link.Warnings(), peer.Warnings, p.channels.transcoder.Warnings())
+	s.Problems = slices.Concat(s.Problems, now.Link.Warnings(), peer.Warnings, p.channels.transcoder.Warnings())
 	return s
 }
 

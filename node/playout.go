@@ -17,6 +17,8 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/internal/control/peers"
+	"weir/node/internal/titles/listings"
 	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -24,9 +26,6 @@ import (
 	"weir/origin/fleet"
 	"weir/origin/playout"
 )
-
-// maxGuide bounds the programmes of a scheduled channel in the EPG.
-const maxGuide = 20_000
 
 // scheduledChannels are the channels that are made of stored programmes.
 type scheduledChannels struct {
@@ -52,7 +51,7 @@ type playoutOptions struct {
 	bucket    blob.Store // nil: no store.s3
 	videos    *videoLibrary
 	encrypter *encrypt.Encrypter
-	others    *otherOrigins
+	others    *peers.Origins
 	backdate  bool // [Options.BackdateSchedules]
 	origin    *late[origin.Origin]
 	catalog   *late[catalog.Catalog]
@@ -60,7 +59,7 @@ type playoutOptions struct {
 
 func openScheduledChannels(env *originEnv, cfg *config.Origin, with playoutOptions) (p *scheduledChannels, err error) {
 	p = new(scheduledChannels)
-	peer := with.others.peer
+	peer := with.others.Peer
 	o := playout.Options{
 		Source:      &p.source,
 		Find:        with.videos.findProgrammes,
@@ -69,8 +68,8 @@ func openScheduledChannels(env *originEnv, cfg *config.Origin, with playoutOptio
 		Bucket:      with.bucket,
 		Backdate:    with.backdate,
 		Encrypter:   with.encrypter,
-		Others:      with.others.clients(fleet.Schedules),
-		Alone:       func() bool { return !peer.isPaired() },
+		Others:      with.others.Clients(fleet.Schedules),
+		Alone:       func() bool { return !peer.IsPaired() },
 		ClockJumped: func(within time.Duration) time.Duration { return with.origin.get().ClockJumped(within) },
 		Log:         env.log,
 		Registerer:  env.registry,
@@ -83,7 +82,7 @@ func openScheduledChannels(env *originEnv, cfg *config.Origin, with playoutOptio
 		return episodeNames(c, series), nil
 	}
 	o.Pair = func() (ready bool, behind []string) {
-		s := peer.status()
+		s := peer.Status()
 		return s.Ready, s.Behind
 	}
 	if cfg.Store.Dir != "" {
@@ -119,12 +118,12 @@ func (s sharedSchedules) Lacks() (bool, error) {
 
 // load puts the schedules in force, and follows their changes by the API. videos serves videos and assets.
 func (p *scheduledChannels) load(env *originEnv, cfg *config.Origin, videos web.Handler,
-	listings *listingMerger) error {
+	listings *listings.Merger) error {
 	p.source.Handler = videos
 	if err := p.Configure(p.stored.WithFiles(cfg, nil)); err != nil {
 		return err
 	}
-	p.stored.Changed = listings.schedulesChanged
+	p.stored.Changed = listings.SchedulesChanged
 	env.life.background("schedules of the API", func(ctx context.Context) error {
 		var faults faultlog.Log
 		p.stored.Feed.Run(ctx, func(err error) {
@@ -138,13 +137,13 @@ func (p *scheduledChannels) load(env *originEnv, cfg *config.Origin, videos web.
 }
 
 // air plays the schedules while the node runs, and follows their changes by a reload.
-func (p *scheduledChannels) air(env *originEnv, l *channels.Lineup, listings *listingMerger) {
+func (p *scheduledChannels) air(env *originEnv, l *channels.Lineup, listings *listings.Merger) {
 	env.warnOf(func() problem.List { return p.warnings(l) })
 	env.onPrepare(func(c *changes, next *config.Origin) error {
 		if err := p.check(l, next); err != nil {
 			return err
 		}
-		c.add(listings.schedulesChanged, nil)
+		c.add(listings.SchedulesChanged, nil)
 		return nil
 	})
 	env.life.background("schedules", func(ctx context.Context) error {
@@ -207,20 +206,4 @@ func (p *scheduledChannels) warnings(l *channels.Lineup) problem.List {
 		}
 	}
 	return all
-}
-
-// guide returns the programmes of a scheduled channel, and its status.
-func (p *catalogFeed) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
-	s, ok := p.schedules.Status(channel)
-	if !ok {
-		return nil, s
-	}
-	return func(from, to time.Time) (list []catalog.Programme) {
-		for _, a := range p.schedules.Airings(channel, from, to, maxGuide) {
-			if start, end := a.Start.Round(time.Second), a.End.Round(time.Second); end.After(start) {
-				list = append(list, catalog.Programme{Start: start, End: end, Film: a.Programme})
-			}
-		}
-		return list
-	}, s
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"path/filepath"
 
 	"weir/edge"
 	edgeprofiles "weir/edge/profiles"
@@ -16,20 +15,9 @@ import (
 	"weir/origin/subscribers"
 )
 
-// tableFile returns where an origin keeps the table with a file name unless it has a database; "": nowhere.
-func tableFile(cfg *config.Origin, name string) string {
-	switch {
-	case cfg.Store.Dir != "":
-		return filepath.Join(cfg.Store.Dir, name)
-	case cfg.ChannelsFile(false) != "":
-		return cfg.ChannelsFile(false) + "." + name
-	}
-	return ""
-}
-
 // hasProfiles reports whether an origin has a store of profiles.
 func hasProfiles(cfg *config.Origin, r *recordStore) bool {
-	return cfg.Subscribers.Secret != "" && (tableFile(cfg, records.ProfilesFile) != "" || r.database != nil)
+	return cfg.Subscribers.Secret != "" && (config.TableFile(cfg, records.ProfilesFile) != "" || r.database != nil)
 }
 
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
@@ -40,11 +28,11 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore, registry *
 	o := profiles.Options{Subscribers: registry.Owners, ChangeLogin: registry.SelfService.ChangeLogin, Peer: r.peerWithSameRecords,
 		Log: env.log, Registerer: env.registry,
 		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }, Listing: registry.Playbacks}}
-	if file := tableFile(cfg, records.ProfilesFile); file != "" {
+	if file := config.TableFile(cfg, records.ProfilesFile); file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.onStopBounded("file of profiles", o.File.Close)
 		env.life.background("copies of the profiles", func(ctx context.Context) error { return o.File.ServeCopies(ctx, env.log) })
-		o.Activity.File = records.NewTableFile(tableFile(cfg, records.ActivityFile))
+		o.Activity.File = records.NewTableFile(config.TableFile(cfg, records.ActivityFile))
 		env.life.onStopBounded("file of activity", o.Activity.File.Close)
 	}
 	if r.database != nil {

@@ -19,6 +19,7 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/node/config"
+	"weir/node/operations/storemove"
 )
 
 // A viewerApp uses the viewers' API at one edge, with one link.
@@ -167,7 +168,7 @@ func TestAProfileFollowsItsSubscriberAndEndsWithThem(t *testing.T) {
 	}
 	phone.awaits(mainMemory, `200 {"now"`)
 	eventually(t, "the deletion", func() bool {
-		rows := storedProfiles(t, tableFile(c, records.ProfilesFile))
+		rows := storedProfiles(t, config.TableFile(c, records.ProfilesFile))
 		return !strings.Contains(rows, "ann") && strings.Contains(rows, "bunny")
 	})
 }
@@ -355,7 +356,7 @@ func TestProfilesMoveIntoADatabaseAndOutlastItsOutage(t *testing.T) {
 	tv := openApp(t, profilesEdge(t, o), o.linkOf("ann"))
 	tv.gets("200", "profiles", `{"name":"Tom"}`)
 	o.end(t)
-	export, err := Embedded(t.Context(), c, false)
+	export, err := storemove.Embedded(t.Context(), c, false)
 	if err != nil {
 		t.Fatal(err)
 	}

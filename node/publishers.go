@@ -13,7 +13,7 @@ import (
 
 // followPublishers puts the keys of a store in force, and their changes while the node runs.
 func followPublishers(n *coreNode, keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
-	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""})
+	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || config.RecordsFile(cfg) != ""})
 	n.life.background("publishers' keys", func(ctx context.Context) error { return keys.Run(ctx, n.log) })
 	return err
 }

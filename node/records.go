@@ -15,8 +15,10 @@ import (
 	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/titles/sources"
 	"weir/node/operations/snapshots"
+	"weir/node/operations/storemove"
 	"weir/origin"
 	"weir/origin/fleet"
 )
@@ -29,18 +31,7 @@ type recordStore struct {
 	volatile bool            // the records are only in memory
 	added    *added.Channels // by the API
 	sources  *sources.Store  // the lists that some of those come from
-	peer     *peerClient
-}
-
-// RecordsFile returns where an origin with this config keeps its records; "": in memory.
-func RecordsFile(cfg *config.Origin) string {
-	switch {
-	case cfg.Store.Dir != "":
-		return filepath.Join(cfg.Store.Dir, "records.db")
-	case cfg.ChannelsFile(false) != "":
-		return cfg.ChannelsFile(false) + ".db"
-	}
-	return ""
+	peer     *peers.Pair
 }
 
 // wasPaired is for a migration. It reports whether there are files that only a pair wrote, before there were records.
@@ -53,24 +44,12 @@ func wasPaired(cfg *config.Origin) bool {
 	return err == nil
 }
 
-// copyFile returns where a node with this config keeps its copy of the database; "": in memory. encoder: the node is a
-// weir encode.
-func copyFile(cfg *config.Origin, encoder bool) string {
-	switch {
-	case cfg.Store.Dir != "" && !encoder:
-		return filepath.Join(cfg.Store.Dir, "records.db"+records.ReplicaSuffix)
-	case cfg.ChannelsFile(encoder) != "":
-		return cfg.ChannelsFile(encoder) + ".db" + records.ReplicaSuffix
-	}
-	return ""
-}
-
 // databaseWait is how long a node without a copy waits for a database that starts at the same time.
 const databaseWait = 15 * time.Second
 
 // openDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
 func openDatabase(n *coreNode, cfg *config.Origin, encoder bool, bucket blob.Store) (*postgres.Store, error) {
-	file := copyFile(cfg, encoder)
+	file := config.ReplicaFile(cfg, encoder)
 	isUpgrading := func(ctx context.Context, db *postgres.Store) (bool, error) {
 		return fleet.HasOtherRelease(ctx, db, db, n.version)
 	}
@@ -87,14 +66,16 @@ func openDatabase(n *coreNode, cfg *config.Origin, encoder bool, bucket blob.Sto
 	n.life.background("records", db.Run)
 	n.life.background("copies of the records", db.ServeCopies)
 	if encoder && n.membership.state != "" {
-		if err := bringChannels(context.Background(), cfg, db); err != nil {
+		if err := storemove.BringChannels(context.Background(), cfg, db); err != nil {
 			return nil, fmt.Errorf("move this encoder's channels into the service's database: %w", err)
 		}
 	}
 	if !encoder {
-		n.life.afterViewers("former records", func(ctx context.Context) error { return eraseInFormer(ctx, RecordsFile(cfg), db, n.log) })
+		n.life.afterViewers("former records", func(ctx context.Context) error {
+			return storemove.EraseInFormer(ctx, config.RecordsFile(cfg), db, n.log)
+		})
 	}
-	return db, checkMoved(context.Background(), cfg, encoder, db)
+	return db, storemove.CheckMoved(context.Background(), cfg, encoder, db)
 }
 
 // prepareDatabase gets a new URL ready. The same URL changes nothing, since weir store move may be trying another.
@@ -108,7 +89,7 @@ func prepareDatabase(c *changes, db *postgres.Store, old, new *config.Origin) er
 }
 
 // openFleetRecords returns the records of an origin with a database.
-func openFleetRecords(env *originEnv, db *postgres.Store, peer *peerClient) (*recordStore, error) {
+func openFleetRecords(env *originEnv, db *postgres.Store, peer *peers.Pair) (*recordStore, error) {
 	r := &recordStore{store: db, database: db, peer: peer}
 	env.warnOf(db.Warnings)
 	env.onPrepare(func(c *changes, next *config.Origin) error { return prepareDatabase(c, db, env.config(), next) })
@@ -128,8 +109,8 @@ func (r *recordStore) openChannels(o added.Options) (err error) {
 // openEmbeddedRecords opens the records of an origin without a database. It reads the added channels before the bucket
 // or the peer can find the store foreign, so an edit of their file is never refused.
 func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
-	peer *peerClient) (*recordStore, error) {
-	o := records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: bucket, Log: env.log, Registerer: env.registry}
+	peer *peers.Pair) (*recordStore, error) {
+	o := records.Options{File: config.RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: bucket, Log: env.log, Registerer: env.registry}
 	if cfg.Store.Dir != "" {
 		o.Fallbacks = func() []records.Fallback { return snapshots.Fallbacks(cfg.Store.Dir, env.log) }
 	}
@@ -145,7 +126,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	env.life.onStopBounded("records", db.Close)
 	env.life.background("records", db.Run)
 	env.life.background("copies of the records", db.ServeCopies)
-	r := &recordStore{store: db, embedded: db, volatile: RecordsFile(cfg) == "", peer: peer}
+	r := &recordStore{store: db, embedded: db, volatile: config.RecordsFile(cfg) == "", peer: peer}
 	env.shareWithPeer(db.Mirror())
 	env.warnOf(db.Warnings)
 	return r, r.openChannels(added.Options{File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Fetch: r.sync, Log: env.log})
@@ -153,12 +134,12 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 
 // pulled reports whether the records have what the other origin of a pair has, or need not wait for it.
 func (r *recordStore) pulled() bool {
-	return r.database != nil || r.peer.hasRunAlone() || r.embedded.Mirror().Pulled()
+	return r.database != nil || r.peer.HasRunAlone() || r.embedded.Mirror().Pulled()
 }
 
 // isInSync reports whether the origin has all that the other origin of its pair has.
 func (r *recordStore) isInSync() bool {
-	return r.pulled() && r.peer.status().State == origin.PeerInSync
+	return r.pulled() && r.peer.Status().State == origin.PeerInSync
 }
 
 // sync fetches what the other origins of a fleet or a pair have written.
@@ -166,7 +147,7 @@ func (r *recordStore) sync(ctx context.Context) error {
 	if r.database != nil {
 		return r.database.Sync(ctx)
 	}
-	if r.peer.responds() {
+	if r.peer.Responds() {
 		return r.embedded.Mirror().Sync(ctx)
 	}
 	return nil
@@ -187,7 +168,7 @@ func (r *recordStore) whyStale() error {
 
 // peerWithSameRecords returns the other origin of a pair, or nil while that is away or has another service's store.
 func (r *recordStore) peerWithSameRecords() web.Handler {
-	if r.embedded == nil || !r.peer.responds() || !r.embedded.Mirror().Pulled() {
+	if r.embedded == nil || !r.peer.Responds() || !r.embedded.Mirror().Pulled() {
 		return nil
 	}
 	if foreign, _ := r.embedded.Mirror().Lacks(); foreign { // the records warn of it

@@ -21,14 +21,14 @@ func (b *originNode) serveRights(cfg *config.Origin) *territories.Registry {
 	configure(cfg)
 	b.env.onReload(configure)
 	r := territories.New(territories.Options{Records: b.records.store, Volatile: b.records.volatile,
-		Configured: configured.Load, Parts: b.titles.sourcesOf, Composed: b.titles.withSources,
-		Recorded: b.videos.recordedAt, Revision: b.titles.partsRevision})
-	a := admin.Rights{Registry: r, Catalog: b.catalog.served, CheckName: config.CheckChannelName,
+		Configured: configured.Load, Parts: b.titles.SourcesOf, Composed: b.titles.WithSources,
+		Recorded: b.videos.recordedAt, Revision: b.titles.PartsRevision})
+	a := admin.Rights{Registry: r, Catalog: b.catalog.Catalog, CheckName: config.CheckChannelName,
 		Packages: b.subscribers.Packages.Limited, CountryWarnings: b.countries.edgeWarnings}
 	b.env.route(a.Routes()...)
 	b.env.warnOf(r.Warnings)
 	mayWrite := func() bool { return b.videos.hasMetOthers() && b.records.store.MayWrite() == nil }
-	b.life.background("inputs of channels", func(ctx context.Context) error { return r.WatchInputs(ctx, b.titles.relays, mayWrite, b.log) })
+	b.life.background("inputs of channels", func(ctx context.Context) error { return r.WatchInputs(ctx, b.titles.Relays, mayWrite, b.log) })
 	b.life.background("rights of titles", r.KeepRecent)
 	return r
 }

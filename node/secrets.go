@@ -4,11 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -35,54 +31,14 @@ type secretsPart struct {
 	content  func() (time.Time, error) // when the secret of content keys may change; nil: the node is no origin
 }
 
-// OpenLedger reads which secrets were replaced on a node with an origin, an edge or both; the other is nil. Each part has
-// a copy, so that separate processes can take over from weir serve.
-func OpenLedger(o *config.Origin, e *config.Edge) (*secrets.Ledger, error) {
-	keys := map[string]string{} // that name the directories, by the files
-	if o != nil && o.Store.Dir != "" {
-		keys[filepath.Join(o.Store.Dir, secrets.FileName)] = "store.dir"
-	}
-	if e != nil {
-		keys[e.StateFile(secrets.FileName)] = e.StateKey()
-	}
-	ledger, err := secrets.Open(slices.Sorted(maps.Keys(keys))...)
-	if refused, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, fmt.Errorf("%s: %w", keys[refused.Path], refused)
-	}
-	return ledger, err
-}
-
-// OpenEncodersLedger is [OpenLedger] for a weir encode, which has its files beside that of its channels; "": it has none.
-func OpenEncodersLedger(channelsFile string) (*secrets.Ledger, error) {
-	if channelsFile == "" {
-		return secrets.Open()
-	}
-	return secrets.Open(channelsFile + "." + secrets.FileName)
-}
-
-// HeldSecrets returns the secrets that the configs of an origin, an edge or both name, with their files.
-func HeldSecrets(o *config.Origin, e *config.Edge) (all []secrets.Held) {
-	if o != nil {
-		all = heldByOrigin(o, "")
-	}
-	if e != nil {
-		all = append(all, secrets.OfEdge(e, nil)...)
-	}
-	return all
-}
-
-func heldByOrigin(c *config.Origin, content string) []secrets.Held {
-	return secrets.OfOrigin(c, content, c.KeySettings(RecordsFile(c)).Secret.Name)
-}
-
 // addSecrets has an origin's secrets replaced. It returns what notices the edges that still use former ones.
 func (b *originNode) addSecrets() *secrets.Stragglers {
 	p, env, k, others := &b.secrets, b.env, b.keys, b.others
 	p.parts = append(p.parts, api.PartOrigin)
 	p.content = k.NextChange
-	p.held = append(p.held, func() []secrets.Held { return heldByOrigin(env.config(), k.Secret()) })
-	if !others.inFleet { // a fleet has both among its nodes
-		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: others.peer.neighbours})
+	p.held = append(p.held, func() []secrets.Held { return secrets.HeldByOrigin(env.config(), k.Secret()) })
+	if !others.InFleet { // a fleet has both among its nodes
+		p.groups = append(p.groups, secrets.Group{Name: "pair", Members: others.Peer.Neighbours})
 	}
 	stragglers := new(secrets.Stragglers)
 	stragglers.Follow(p.ledger, env.config())

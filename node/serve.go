@@ -18,6 +18,7 @@ import (
 	"weir/internal/transport/wire"
 	"weir/node/config"
 	"weir/node/control/membership"
+	"weir/node/control/secrets"
 	"weir/node/operations/admin"
 )
 
@@ -58,7 +59,7 @@ func (n *Node) assembleServe(o *Options[config.Serve]) (err error) {
 	if err := n.core.openAdmin(o.Config.Edge.Admin.Listen); err != nil {
 		return &PartError{Part: "edge", Err: err}
 	}
-	n.core.secrets.ledger, err = OpenLedger(&o.Config.Origin, &o.Config.Edge)
+	n.core.secrets.ledger, err = secrets.OpenLedger(&o.Config.Origin, &o.Config.Edge)
 	if err != nil {
 		return err
 	}
@@ -113,9 +114,9 @@ func (b *originNode) outerServer() (*slot, wire.FastOptions) {
 // asMember returns what the node's member needs of the origin. The caller adds what only it knows.
 func (b *originNode) asMember() *membership.Origin {
 	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
-		Operators: b.admin.accounts, LacksMedia: b.titles.lacksMedia, InSync: b.records.isInSync}
-	if b.others.fleet != nil {
-		o.Fleet = b.others.fleet
+		Operators: b.admin.accounts, LacksMedia: b.titles.LacksMedia, InSync: b.records.isInSync}
+	if b.others.Fleet != nil {
+		o.Fleet = b.others.Fleet
 	}
 	return o
 }

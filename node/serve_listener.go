@@ -12,7 +12,9 @@ import (
 	"weir/internal/transport/wire"
 	"weir/node/config"
 	"weir/node/control/membership"
+	"weir/node/control/reports"
 	"weir/node/control/secrets"
+	"weir/node/internal/system/warmup"
 	"weir/node/system/listen"
 )
 
@@ -99,7 +101,7 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 	if plain {
 		o.Handler = s.notingFetches(o.Handler)
 	} else {
-		o.Handler = s.vouching(&warmer{next: o.Handler})
+		o.Handler = s.vouching(&warmup.Handler{Next: o.Handler})
 	}
 	return o
 }
@@ -108,7 +110,7 @@ func (s *serveNode) outerServer(plain bool) wire.FastOptions {
 func (s *serveNode) vouching(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == directory.Path {
-			return asEdge(next, s.origin.inForce().get().Subscribers.Secret).Serve(ctx, req)
+			return reports.AsEdge(next, s.origin.inForce().get().Subscribers.Secret).Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"path/filepath"
 
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
@@ -19,35 +18,12 @@ type settingsPart struct {
 	follow func(context.Context) error // passes changes to the keeper
 }
 
-// SettingsFile returns where a node with an *Origin, an *Edge or a *Serve keeps its copy of the service's settings; "":
-// nowhere. encoder: the node is a weir encode.
-func SettingsFile(cfg any, encoder bool) string {
-	if e, ok := cfg.(*config.Edge); ok {
-		return e.StateFile("edge-settings.json")
-	}
-	switch o := originOf(cfg); {
-	case o.Store.Dir != "" && !encoder:
-		return filepath.Join(o.Store.Dir, "settings.json")
-	case o.ChannelsFile(encoder) != "":
-		return o.ChannelsFile(encoder) + ".settings"
-	}
-	return ""
-}
-
-// originOf returns an *Origin, or that of a *Serve.
-func originOf(cfg any) *config.Origin {
-	if both, ok := cfg.(*config.Serve); ok {
-		return &both.Origin
-	}
-	return cfg.(*config.Origin)
-}
-
 // openLayers lays the node's copy of the settings into o.Config.
 func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[C] {
 	l := &layered[C]{reread: o.Reread, log: n.core.log, metrics: n.metrics}
 	l.state.Store(&layering[C]{base: o.Config, loaded: o.Config})
 	n.core.settings.layers = l
-	n.core.settings.Keeper = settings.Open(settings.Options{File: SettingsFile(o.Config, encoder), Encoder: encoder, Node: l, Log: n.core.log, Registerer: n.core.registry})
+	n.core.settings.Keeper = settings.Open(settings.Options{File: settings.FileOf(o.Config, encoder), Encoder: encoder, Node: l, Log: n.core.log, Registerer: n.core.registry})
 	o.Config = l.loaded()
 	return l
 }
@@ -65,7 +41,7 @@ func (n *coreNode) followSettings() {
 // loadedOrigin returns the origin's or the encoder's config with the settings that the node has now.
 func (n *coreNode) loadedOrigin() *config.Origin {
 	_, loaded := n.settings.layers.Configs()
-	return originOf(loaded)
+	return config.OriginOf(loaded)
 }
 
 // readSettings puts the settings in an origin's records in force, and lets operators edit them.
@@ -105,7 +81,7 @@ func (s *settingsChecker) check(ctx context.Context, next any) error {
 			return err
 		}
 	}
-	cfg := originOf(next)
+	cfg := config.OriginOf(next)
 	if err := s.channels.lineup.CheckDefaults(cfg); err != nil {
 		return err
 	}
@@ -118,5 +94,5 @@ func (s *settingsChecker) check(ctx context.Context, next any) error {
 // loss says which recorded media a change of the settings would delete.
 func (s *settingsChecker) loss(ctx context.Context, next any) api.Loss {
 	_, now := s.layers.Configs()
-	return s.channels.lineup.LossOfConfig(ctx, originOf(now), originOf(next))
+	return s.channels.lineup.LossOfConfig(ctx, config.OriginOf(now), config.OriginOf(next))
 }

@@ -25,7 +25,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) (*snapshots.Keeper, error
 		o.Profiles = b.profiles.Table()
 	}
 	if cfg.Backups.S3.On() {
-		bucket, err := NewBucket(&cfg.Backups.S3, nil, nil)
+		bucket, err := config.NewBucket(&cfg.Backups.S3, nil, nil)
 		if err != nil {
 			return nil, fmt.Errorf("backups.s3: %w", err)
 		}
@@ -38,7 +38,7 @@ func (b *originNode) keepSnapshots(cfg *config.Origin) (*snapshots.Keeper, error
 	keeper := snapshots.New(o)
 	restorer := &snapshots.Restorer{Keeper: keeper, Records: b.records.store, Sync: b.records.sync,
 		Subscribers: b.subscribers.Restores, Sells: b.subscribers.Packages.Sells,
-		Profiles: b.profiles, Settings: b.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.inFleet}
+		Profiles: b.profiles, Settings: b.editor, FollowChannels: b.followChannelRecords, InFleet: b.others.InFleet}
 	restorer.LossOfDefinition = b.channels.transcoder.LossOfDefinition
 	restorer.Listing = func(name string) catalog.Listing { return new(b.lineup.Settings(name)).Entry() }
 	b.env.route(admin.SnapshotRoutes(keeper, restorer)...)

@@ -2,16 +2,11 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"path/filepath"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/internal/storage/blob"
-	"weir/internal/storage/blob/s3"
 	"weir/node/config"
 	"weir/origin/backup"
-	"weir/origin/jobs"
 )
 
 // objectStores are where an origin keeps what outgrows its disk.
@@ -42,7 +37,7 @@ func openObjectStores(env *originEnv, cfg *config.Origin) (s objectStores, _ err
 	if !cfg.Store.S3.On() {
 		return s, nil
 	}
-	bucket, err := NewBucket(&cfg.Store.S3, env.log, env.registry)
+	bucket, err := config.NewBucket(&cfg.Store.S3, env.log, env.registry)
 	if err != nil {
 		return s, err
 	}
@@ -52,22 +47,4 @@ func openObjectStores(env *originEnv, cfg *config.Origin) (s objectStores, _ err
 	env.life.onStop("connections to the bucket", func(context.Context) error { bucket.Close(); return nil })
 	env.life.background("bucket", bucket.Run)
 	return s, nil
-}
-
-// NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.
-func NewBucket(c *config.S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
-	return s3.New(s3.Options{
-		Endpoint:        c.Endpoint,
-		Bucket:          c.Bucket,
-		Region:          c.Region,
-		Prefix:          c.Prefix,
-		PathStyle:       map[string]*bool{"true": new(true), "false": new(false)}[c.PathStyle],
-		Roots:           c.Roots.Pool(),
-		Profile:         c.Profile,
-		CredentialsFile: c.CredentialsFile,
-		Timeout:         c.Timeout,
-		Swept:           []string{"films/", "archive/", jobs.SourcesPrefix},
-		Log:             log,
-		Registerer:      reg,
-	})
 }

@@ -1,27 +1,24 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"weir/internal/storage/records"
-	"weir/internal/storage/records/postgres"
 	"weir/internal/transport/web"
 	"weir/node/config"
-	"weir/node/internal/operations/storemove"
 	"weir/node/operations/admin"
-	"weir/node/system/listen"
+	"weir/node/operations/storemove"
 )
 
 // newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
 func (b *originNode) newMover(cfg *config.Origin) *storemove.Mover {
-	r, peer := b.records, b.others.peer
+	r, peer := b.records, b.others.Peer
 	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: b.state.Ready, Covered: b.channels.transcoder.PeerCanContinue,
 		Log:     b.log,
 		ID:      func() string { return r.database.ID() },
-		Export:  func(ctx context.Context) (*records.Export, error) { return Embedded(ctx, cfg, false) },
+		Export:  func(ctx context.Context) (*records.Export, error) { return storemove.Embedded(ctx, cfg, false) },
 		Prepare: b.o.prepareRestart,
 		Restart: b.membership.outdated,
 		Service: func() storemove.Service {
@@ -31,7 +28,7 @@ func (b *originNode) newMover(cfg *config.Origin) *storemove.Mover {
 			return b.member.Service
 		},
 		Peer: func() web.Handler {
-			if !peer.isPaired() {
+			if !peer.IsPaired() {
 				return nil
 			}
 			return peer
@@ -55,7 +52,7 @@ func (n *Node) prepareRestart(ctx context.Context, reread func() (*config.Serve,
 	if err != nil {
 		return err
 	}
-	if err := tryFleet(ctx, &next.Origin); err != nil {
+	if err := storemove.TryFleet(ctx, &next.Origin); err != nil {
 		return err
 	}
 	n.AnnounceRestart()
@@ -68,31 +65,12 @@ const placeWithin = 2 * time.Second
 // placeChannels gives the channels of a restarted origin of a fleet their place, before its edge accepts
 // the viewers who have waited. They would receive 503, at which some players give up.
 func (b *originNode) placeChannels() {
-	if !b.sockets.Inherited() || b.others.fleet == nil {
+	if !b.sockets.Inherited() || b.others.Fleet == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
 	defer cancel()
 	for _, name := range b.channels.origin.RunningChannels() {
-		_ = b.others.fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+		_ = b.others.Fleet.Place(ctx, name, nil) // the fleet tries again, and warns
 	}
-}
-
-// tryFleet opens an origin's port and its database, and closes both again. That leaves a current local copy to start from.
-func tryFleet(ctx context.Context, cfg *config.Origin) error {
-	if !cfg.InFleet() {
-		return errors.New("the config file leaves origin.database_file empty: delete that key")
-	}
-	ln, err := listen.Open(listen.Options{Key: "fleet.listen", Address: cfg.Fleet.Listen})
-	if err != nil {
-		return err
-	}
-	if err := ln.Shutdown(ctx); err != nil {
-		return err
-	}
-	db, err := postgres.Open(ctx, postgres.Options{URL: cfg.DatabaseURL(), File: copyFile(cfg, false)})
-	if err != nil {
-		return err
-	}
-	return errors.Join(cmp.Or(db.Sync(ctx), checkMoved(ctx, cfg, false, db)), db.Close())
 }

@@ -7,6 +7,7 @@ import (
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/operations/admin"
+	"weir/node/system/resources"
 	"weir/origin/catalog"
 	"weir/origin/subscribers"
 )
@@ -28,7 +29,7 @@ func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countri
 		KeepsPlaybacks:  func() bool { return hasStore && env.config().Activity.Keep },
 		NoCatalog:       !cfg.Catalog.Serve,
 		CountryWarnings: countries.edgeWarnings,
-		CheckMemory:     checkMemory,
+		CheckMemory:     resources.CheckMemory,
 		WithEdge:        env.transport != nil,
 		Log:             env.log,
 		Registerer:      env.registry,

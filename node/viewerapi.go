@@ -4,6 +4,7 @@ import (
 	"weir/edge"
 	"weir/internal/protocol/viewerapi"
 	"weir/node/config"
+	"weir/node/system/resources"
 )
 
 // popularDays is over how many days the app finds the most watched titles.
@@ -17,6 +18,6 @@ func (e *edgeNode) serveViewerAPI(cfg *config.Edge, o *edge.Options) {
 		return viewerapi.Service{Identity: viewerapi.Identity(cfg.Brand), Profiles: cfg.Profiles.Serve && e.profiles != nil, History: cfg.Profiles.History,
 			SelfService: cfg.Profiles.SelfService && e.profiles != nil}
 	}
-	o.HasMemory = hasMemory
+	o.HasMemory = resources.HasMemory
 	o.Watched = func() (map[string]float64, error) { return e.census.Hours(popularDays) }
 }

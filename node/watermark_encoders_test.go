@@ -1,17 +1,15 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/watermark"
-	"weir/internal/transport/web"
+	"weir/node/titles/watermarks"
 )
 
 // An operator reads what a watermark costs before it starts, and why a channel cannot have one.
@@ -72,27 +70,10 @@ func TestAWatermarkIsRefusedWithoutRoom(t *testing.T) {
 	}
 }
 
-// An encoder marks its channels while one origin of a pair is away.
-func TestAnEncoderAsksEachOriginForThePictureKey(t *testing.T) {
-	want := watermark.PictureKey{1, 2}
-	responds := func(status int, body []byte) web.Handler {
-		return web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
-			return web.NewResponse(status, web.Bytes(body)), nil
-		})
-	}
-	away, odd, good := responds(http.StatusBadGateway, nil), responds(http.StatusOK, []byte("short")), responds(http.StatusOK, want[:])
-	if got, err := pictureKeyOf([]web.Handler{away, odd, good})(t.Context()); got != want || err != nil {
-		t.Errorf("got %x: %v", got, err)
-	}
-	if _, err := pictureKeyOf([]web.Handler{odd})(t.Context()); err == nil {
-		t.Error("five bytes are taken for a key")
-	}
-}
-
 // Whoever has the key can remove a watermark, so a customer who publishes one channel does not get it.
 func TestOnlyOwnEncodersGetThePictureKey(t *testing.T) {
 	t.Parallel()
-	url := "http://" + newConfigDir(t).origin("origin", "encoder: {ffmpeg: no-ffmpeg}").Addrs().Ingest + pictureKeyPath
+	url := "http://" + newConfigDir(t).origin("origin", "encoder: {ffmpeg: no-ffmpeg}").Addrs().Ingest + watermarks.PictureKeyPath
 	for key, want := range map[string]int{pairKey: 200, "another-" + pairKey: 403, "": 403} {
 		status, body := ask(t, "GET", url, "Authorization", "Bearer "+key)
 		if status != want || (len(body) == len(watermark.PictureKey{})) != (want == 200) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"weir/internal/protocol/api"
-	"weir/node/config"
 	"weir/origin/backup"
 )
 
@@ -36,19 +35,4 @@ func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
 	if stored, _ := json.Marshal(key); !bytes.Contains(unpacked.Bytes(), stored) {
 		t.Errorf("the snapshot %q lacks the key", files)
 	}
-}
-
-func TestAnOpenOriginWarnsOfItsMarkedChannels(t *testing.T) {
-	f := func(listen, mode string, marked []string, want int) {
-		t.Helper()
-		cfg := &config.Origin{}
-		cfg.Listen, cfg.Access.Mode = listen, mode
-		if got := bypassWarnings(cfg, func() []string { return marked }); len(got) != want {
-			t.Errorf("%s, %s, %q: %v", listen, mode, marked, got)
-		}
-	}
-	f(":8080", config.AccessOpen, []string{"news"}, 1)
-	f(":8080", config.AccessOpen, nil, 0)
-	f(":8080", config.AccessPullKey, []string{"news"}, 0)
-	f("127.0.0.1:8080", config.AccessOpen, []string{"news"}, 0)
 }

@@ -19,8 +19,8 @@ import (
 	"weir/encoder/input"
 	"weir/internal/base/backoff"
 	"weir/internal/protocol/subscriber"
-	"weir/node"
 	"weir/node/config"
+	"weir/node/control/secrets"
 	"weir/node/titles/channels"
 )
 
@@ -154,7 +154,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
 				err = o.CheckOpen()
 				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir).Texts(), backupWarnings(o))
-				if o.Subscribers.On() && !o.InFleet() && node.RecordsFile(o) == "" {
+				if o.Subscribers.On() && !o.InFleet() && config.RecordsFile(o) == "" {
 					warn = append(warn, "subscribers.secret_file: this origin has nowhere to keep subscribers, and refuses to add any: set store.dir")
 				}
 			}
@@ -209,7 +209,7 @@ func withSecretID(effective []byte, s config.Subscribers, o *config.Origin, e *c
 	if !s.On() {
 		return effective
 	}
-	ledger, err := node.OpenLedger(o, e)
+	ledger, err := secrets.OpenLedger(o, e)
 	if err != nil {
 		effective = fmt.Appendf(effective, "# The following ID is that of the file, whose secret may have been replaced: %v\n", err)
 	} else {
@@ -224,7 +224,7 @@ func bucketWarnings(c *config.S3) []string {
 	if !c.On() {
 		return nil
 	}
-	if _, err := node.NewBucket(c, nil, nil); err != nil {
+	if _, err := config.NewBucket(c, nil, nil); err != nil {
 		return []string{err.Error()}
 	}
 	return nil
@@ -246,7 +246,7 @@ const bucketWorks = "%s: can be listed, written, read and deleted from, with the
 
 func checkStoreBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
 	var credentials string
-	bucket, err := node.NewBucket(c, nil, nil)
+	bucket, err := config.NewBucket(c, nil, nil)
 	if err == nil {
 		defer bucket.Close()
 		credentials, err = bucket.Check(ctx)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"weir/node"
 	"weir/node/config"
 	"weir/node/operations/snapshots"
 )
@@ -50,7 +49,7 @@ func placeWarnings(c *config.Origin) []string {
 func checkBackupBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
 	var credentials string
 	var kept error
-	bucket, err := node.NewBucket(c, nil, nil)
+	bucket, err := config.NewBucket(c, nil, nil)
 	if err == nil {
 		defer bucket.Close()
 		credentials, kept, err = bucket.CheckPurge(ctx)

@@ -14,7 +14,6 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records/postgres"
-	"weir/node"
 	"weir/node/config"
 	"weir/node/control/membership"
 	"weir/node/control/settings"
@@ -165,9 +164,9 @@ func (c *joinCmd) configWithSettings() (*config.Serve, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := node.SettingsFile(cfg, false)
+	file := settings.FileOf(cfg, false)
 	if cfg.Role() == api.PartEdge {
-		file = node.SettingsFile(&cfg.Edge, false)
+		file = settings.FileOf(&cfg.Edge, false)
 	}
 	saved, err := settings.ReadSaved(file)
 	if err != nil {

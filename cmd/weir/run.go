@@ -19,6 +19,7 @@ import (
 	"weir/node/system/listen"
 	"weir/node/system/logqueue"
 	"weir/node/system/machine"
+	"weir/node/system/resources"
 )
 
 // configured is what all configs have.
@@ -59,7 +60,7 @@ func runNode[C config.Origin | config.Edge | config.Serve, P interface {
 		log, level := newLogger(lines, P(cfg).LogConfig())
 		warn(log, warnings(cfg), places)
 		key, size := P(cfg).MemoryConfig()
-		if err := node.TuneProcess(log, key, size); err != nil {
+		if err := resources.Tune(log, key, size); err != nil {
 			return usageError{err}
 		}
 		for _, d := range P(cfg).Derived() {

@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/secret"
-	"weir/node"
 	"weir/node/config"
 	"weir/node/control/secrets"
 	"weir/token"
@@ -268,13 +267,13 @@ func readSecrets(file string, state flags) (nodeSecrets, error) {
 	if edge == nil && origin.Store.Dir == "" { // as an origin it would have no ledger
 		return encodersSecrets(origin)
 	}
-	ledger, err := node.OpenLedger(origin, edge)
-	return nodeSecrets{node.HeldSecrets(origin, edge), ledger}, err
+	ledger, err := secrets.OpenLedger(origin, edge)
+	return nodeSecrets{secrets.HeldSecrets(origin, edge), ledger}, err
 }
 
 func encodersSecrets(c *config.Origin) (nodeSecrets, error) {
 	ofUnit := filepath.Join(config.DefaultState(), config.EncoderChannelsFile) // systemd tells only the unit its directory
-	ledger, err := node.OpenEncodersLedger(cmp.Or(c.ChannelsFile(true), ofUnit))
+	ledger, err := secrets.OpenEncodersLedger(cmp.Or(c.ChannelsFile(true), ofUnit))
 	return nodeSecrets{secrets.OfEncoder(c), ledger}, err
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
-	"weir/node"
 	"weir/node/config"
 	"weir/node/control/secrets"
 	"weir/node/system/statedir"
@@ -36,9 +35,9 @@ func outdatedServe(t *testing.T, kind string) string {
 	check(dir.Announce(statedir.Node{URL: "http://" + unusedAddr(t), Config: file}))
 	c, _, err := config.LoadServe(file)
 	check(err)
-	ledger, err := node.OpenLedger(&c.Origin, &c.Edge)
+	ledger, err := secrets.OpenLedger(&c.Origin, &c.Edge)
 	check(err)
-	held := node.HeldSecrets(&c.Origin, &c.Edge)
+	held := secrets.HeldSecrets(&c.Origin, &c.Edge)
 	for i := range held {
 		held[i].File = ""
 	}

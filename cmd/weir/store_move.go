@@ -12,9 +12,9 @@ import (
 	"weir/internal/base/loop"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records/postgres"
-	"weir/node"
 	"weir/node/config"
 	"weir/node/operations/admin"
+	"weir/node/operations/storemove"
 )
 
 type storeMoveCmd struct {
@@ -60,7 +60,7 @@ func (c *storeMoveCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return withAdvice(usageError{err})
 	}
-	x, err := node.Embedded(ctx, cfg, c.Encoder)
+	x, err := storemove.Embedded(ctx, cfg, c.Encoder)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("there is nothing to move: neither store.dir nor encoder.channels_file of %s has records", c.Config)
 	} else if err != nil {

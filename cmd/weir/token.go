@@ -14,8 +14,8 @@ import (
 	"weir/edge/keys"
 	"weir/internal/format/textfile"
 	"weir/internal/transport/web"
-	"weir/node"
 	"weir/node/config"
+	"weir/node/control/secrets"
 	"weir/token"
 )
 
@@ -77,7 +77,7 @@ func verifierOf(e env, file, host, path string) (*token.Verifier, error) {
 	if err != nil {
 		return nil, err
 	}
-	ledger, err := node.OpenLedger(nil, cfg)
+	ledger, err := secrets.OpenLedger(nil, cfg)
 	if err != nil {
 		fmt.Fprintf(e.err, "warning: keys count as their files have them: %v\n", err)
 	} else {

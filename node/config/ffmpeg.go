@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"os/exec"
 	"slices"
 
 	"weir/encoder/ffmpeg"
@@ -62,4 +63,9 @@ func (c *Origin) UnmetNeeds(tools *ffmpeg.Tools) (unmet []Need) {
 		add(ffmpeg.Protocol, "srt", "channels with an srt:// input", true)
 	}
 	return unmet
+}
+
+func HasFFmpeg(cfg *Origin) bool {
+	_, err := exec.LookPath(cfg.Encoder.FFmpeg)
+	return err == nil
 }

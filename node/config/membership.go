@@ -147,7 +147,7 @@ func (c *Serve) Role() string { return cmp.Or(c.role, api.PartOrigin) }
 // InFile reports whether the config file has a key, which then wins over all layers.
 func (c *Serve) InFile(key string) bool { return sourceOf(c).inFile(key) }
 
-// asEdge completes the config of a machine that has joined as an edge.
+// AsEdge completes the config of a machine that has joined as an edge.
 func (c *Serve) asEdge(s, part *source, in *inputs) {
 	e := &c.Edge
 	file := func(name string) string { return filepath.Join(c.State, KeysDir, name) }

@@ -394,3 +394,11 @@ func isServeKey(name string) bool {
 	_, ok := fieldOf(reflect.TypeFor[Serve](), name)
 	return ok
 }
+
+// OriginOf returns an *Origin, or that of a *Serve.
+func OriginOf(cfg any) *Origin {
+	if both, ok := cfg.(*Serve); ok {
+		return &both.Origin
+	}
+	return cfg.(*Origin)
+}

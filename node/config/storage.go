@@ -1,13 +1,17 @@
 package config
 
 import (
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/internal/storage/blob"
 	"weir/internal/storage/blob/s3"
+	"weir/origin/jobs"
 )
 
 // S3 is the bucket for videos and the archive of channels. What it leaves out comes from the environment and
@@ -71,4 +75,22 @@ func (c *Origin) checkStorage(s *source) {
 	if p := strings.Trim(b.Prefix, "/"); p != "" && (blob.CheckKey(p) != nil || len(p) > maxPrefix) {
 		s.badf("store.s3.prefix", "%q is not allowed: a prefix is a path of up to %d bytes, as in weir or tv/europe", b.Prefix, maxPrefix)
 	}
+}
+
+// NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.
+func NewBucket(c *S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
+	return s3.New(s3.Options{
+		Endpoint:        c.Endpoint,
+		Bucket:          c.Bucket,
+		Region:          c.Region,
+		Prefix:          c.Prefix,
+		PathStyle:       map[string]*bool{"true": new(true), "false": new(false)}[c.PathStyle],
+		Roots:           c.Roots.Pool(),
+		Profile:         c.Profile,
+		CredentialsFile: c.CredentialsFile,
+		Timeout:         c.Timeout,
+		Swept:           []string{"films/", "archive/", jobs.SourcesPrefix},
+		Log:             log,
+		Registerer:      reg,
+	})
 }

@@ -61,7 +61,7 @@ func nearOrigin(s string) string {
 	return o
 }
 
-// originOf returns the origin of what u names, if a page can have it.
+// OriginOf returns the origin of what u names, if a page can have it.
 func originOf(u *url.URL) (string, bool) {
 	host, ok := browserHost(u.Hostname())
 	if !ok {

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/node"
+	"weir/node/system/resources"
 )
 
 const (
@@ -109,7 +109,7 @@ func ofThisMachine() (*limits, error) {
 	if l.available, err = counted("/proc/meminfo", "MemAvailable"); err != nil {
 		return nil, err
 	}
-	if most := node.MemoryLimit(); most > 0 {
+	if most := resources.MemoryLimit(); most > 0 {
 		l.available = min(l.available, most)
 	}
 	return l, nil

@@ -1,4 +1,4 @@
-package node
+package titleindex
 
 import (
 	"slices"
@@ -8,8 +8,8 @@ import (
 // notVideo are the codecs of audio and subtitles, as far as their first dot.
 var notVideo = []string{"mp4a", "mp3", "ac-3", "ec-3", "ac-4", "opus", "flac", "alac", "mhm1", "wvtt", "stpp"}
 
-// isRadio reports whether a channel is published here, and then whether without video.
-func (t *titleIndex) isRadio(channel string) (radio, published bool) {
+// IsRadio reports whether a channel is published here, and then whether without video.
+func (t *Index) IsRadio(channel string) (radio, published bool) {
 	var codecs []string
 	if s, ok := t.playout.Status(channel); ok {
 		for _, r := range s.Renditions {

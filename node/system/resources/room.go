@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"net/http"
@@ -14,9 +14,9 @@ import (
 // smallNeed is how many bytes any request may take, so that an origin which is short of memory can still be operated.
 const smallNeed = 1 << 20
 
-// checkMemory refuses a large operation unless the heap has room for it. what says what is refused, and what needs
+// CheckMemory refuses a large operation unless the heap has room for it. what says what is refused, and what needs
 // the bytes.
-func checkMemory(need int64, what, remedy string) error {
+func CheckMemory(need int64, what, remedy string) error {
 	if need <= smallNeed {
 		return nil
 	}
@@ -28,8 +28,8 @@ func checkMemory(need int64, what, remedy string) error {
 		what, units.Size(need), units.Size(max(free, 0)), units.Size(given), remedy)
 }
 
-// hasMemory reports whether the heap has room for so many bytes.
-func hasMemory(need int64) bool {
+// HasMemory reports whether the heap has room for so many bytes.
+func HasMemory(need int64) bool {
 	free, _ := heapRoom(need)
 	return need <= free
 }

@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"sync"
@@ -11,19 +11,19 @@ import (
 // holdPatience is how long a backup may keep videos from being erased before operators are warned.
 const holdPatience = time.Hour
 
-// A backupHold is the lock on store.dir by which weir backup keeps the origin from erasing videos.
-type backupHold struct {
-	dir string
+// A Hold is the lock on store.dir by which weir backup keeps the origin from erasing videos.
+type Hold struct {
+	Dir string
 
 	mu    sync.Mutex // guards since, and keeps two probes from finding each other's lock
 	since time.Time  // when it first kept a video from being erased; zero: it has not
 }
 
-// isOn reports whether a video that is due to be erased has to stay.
-func (h *backupHold) isOn() bool {
+// IsOn reports whether a video that is due to be erased has to stay.
+func (h *Hold) IsOn() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !disk.Held(h.dir) {
+	if !disk.Held(h.Dir) {
 		h.since = time.Time{}
 	} else if h.since.IsZero() {
 		h.since = time.Now()
@@ -31,11 +31,11 @@ func (h *backupHold) isOn() bool {
 	return !h.since.IsZero()
 }
 
-func (h *backupHold) warnings() problem.List {
+func (h *Hold) Warnings() problem.List {
 	h.mu.Lock()
 	since := h.since
 	h.mu.Unlock()
-	if since.IsZero() || !h.isOn() || time.Since(since) < holdPatience {
+	if since.IsZero() || !h.IsOn() || time.Since(since) < holdPatience {
 		return nil
 	}
 	return problem.List{problem.Newf(problem.BackupHangs, "",

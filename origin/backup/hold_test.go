@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"strings"
@@ -11,21 +11,21 @@ import (
 
 func TestABackupThatKeepsFilmsFromBeingErasedForLongGetsAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &backupHold{dir: t.TempDir()}
+		h := &Hold{Dir: t.TempDir()}
 		after := func(d time.Duration, want string) {
 			t.Helper()
 			time.Sleep(d)
-			if got := strings.Join(h.warnings().Texts(), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+			if got := strings.Join(h.Warnings().Texts(), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
 		for range 2 { // each backup has its own hour
-			unlock, err := disk.LockDir(h.dir, false)
+			unlock, err := disk.LockDir(h.Dir, false)
 			if err != nil {
 				t.Fatal(err)
 			}
 			after(2*time.Hour, "") // no film was due
-			if !h.isOn() {
+			if !h.IsOn() {
 				t.Error("the lock is not seen")
 			}
 			after(59*time.Minute, "")

@@ -1,4 +1,4 @@
-package node
+package titleindex
 
 import (
 	"time"
@@ -8,9 +8,9 @@ import (
 	"weir/origin/fleet"
 )
 
-// directory returns the source of the list of which origin has which channel. Outside a fleet, f is nil, and the list has
+// Directory returns the source of the list of which origin has which channel. Outside a fleet, f is nil, and the list has
 // the live and scheduled channels of this origin.
-func (t *titleIndex) directory(f *fleet.Fleet) func() *directory.Directory {
+func (t *Index) Directory(f *fleet.Fleet) func() *directory.Directory {
 	if f != nil {
 		return f.Directory
 	}
@@ -27,7 +27,7 @@ const (
 
 // An ownDirectory is the source of such a list outside a fleet. It is for one goroutine at a time.
 type ownDirectory struct {
-	titles *titleIndex
+	titles *Index
 	lineup *channels.Lineup
 
 	last    *directory.Directory
@@ -43,7 +43,7 @@ func (d *ownDirectory) current() *directory.Directory {
 	}
 	ran := d.running
 	d.checked, d.running = time.Now(), map[string]bool{}
-	for _, name := range d.titles.running() {
+	for _, name := range d.titles.Running() {
 		d.running[name] = true
 	}
 	changed, all := d.lineup.AdvanceInputs(&d.cursor)

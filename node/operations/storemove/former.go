@@ -1,6 +1,7 @@
-package node
+package storemove
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -16,12 +17,13 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/storage/records/postgres"
 	"weir/node/config"
+	"weir/node/system/listen"
 )
 
 // Embedded returns the records that a node with this config had before it got a database. It changes no file, and the
 // node may be running. encoder: the node is a weir encode. The error is fs.ErrNotExist if there are none.
 func Embedded(ctx context.Context, cfg *config.Origin, encoder bool) (*records.Export, error) {
-	if file := RecordsFile(cfg); file != "" && !encoder {
+	if file := config.RecordsFile(cfg); file != "" && !encoder {
 		if x, err := records.ReadExport(ctx, file); !errors.Is(err, fs.ErrNotExist) {
 			return x, err
 		}
@@ -39,9 +41,9 @@ func Embedded(ctx context.Context, cfg *config.Origin, encoder bool) (*records.E
 	return x, nil
 }
 
-// checkMoved returns an error if the node has records that were never moved into the database. It moves what has
+// CheckMoved returns an error if the node has records that were never moved into the database. It moves what has
 // changed since weir store move ran beside the node, or on the other origin of its pair.
-func checkMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postgres.Store) error {
+func CheckMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postgres.Store) error {
 	x, err := Embedded(ctx, cfg, encoder)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -66,8 +68,8 @@ func checkMoved(ctx context.Context, cfg *config.Origin, encoder bool, db *postg
 	return nil
 }
 
-// eraseInFormer takes removed subscribers out of the file that an origin had before it got a database, until ctx is done.
-func eraseInFormer(ctx context.Context, file string, db *postgres.Store, log *slog.Logger) error {
+// EraseInFormer takes removed subscribers out of the file that an origin had before it got a database, until ctx is done.
+func EraseInFormer(ctx context.Context, file string, db *postgres.Store, log *slog.Logger) error {
 	const retryAfter = time.Minute
 	var faults faultlog.Log
 	for {
@@ -83,8 +85,8 @@ func eraseInFormer(ctx context.Context, file string, db *postgres.Store, log *sl
 	}
 }
 
-// bringChannels moves the channels of an encoder that has joined a service into that service's database, once.
-func bringChannels(ctx context.Context, cfg *config.Origin, db *postgres.Store) error {
+// BringChannels moves the channels of an encoder that has joined a service into that service's database, once.
+func BringChannels(ctx context.Context, cfg *config.Origin, db *postgres.Store) error {
 	x, err := Embedded(ctx, cfg, true)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -96,4 +98,23 @@ func bringChannels(ctx context.Context, cfg *config.Origin, db *postgres.Store) 
 		return err
 	}
 	return db.Import(ctx, x)
+}
+
+// TryFleet opens an origin's port and its database, and closes both again. That leaves a current local copy to start from.
+func TryFleet(ctx context.Context, cfg *config.Origin) error {
+	if !cfg.InFleet() {
+		return errors.New("the config file leaves origin.database_file empty: delete that key")
+	}
+	ln, err := listen.Open(listen.Options{Key: "fleet.listen", Address: cfg.Fleet.Listen})
+	if err != nil {
+		return err
+	}
+	if err := ln.Shutdown(ctx); err != nil {
+		return err
+	}
+	db, err := postgres.Open(ctx, postgres.Options{URL: cfg.DatabaseURL(), File: config.ReplicaFile(cfg, false)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(cmp.Or(db.Sync(ctx), CheckMoved(ctx, cfg, false, db)), db.Close())
 }

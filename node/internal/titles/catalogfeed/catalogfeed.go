@@ -1,4 +1,8 @@
-package node
+// Package catalogfeed gives an origin's catalogue its channels, videos and recordings, and their changes.
+//
+// It promises that a change of one channel costs the same beside thousands, and that a change of all reaches the
+// catalogue in batches, so that no request waits for the whole.
+package catalogfeed
 
 import (
 	"context"
@@ -16,8 +20,12 @@ import (
 	"weir/internal/storage/records"
 	"weir/internal/transport/web"
 	"weir/node/config"
+	"weir/node/internal/control/peers"
 	"weir/node/internal/titles/encryption"
+	"weir/node/internal/titles/listings"
 	"weir/node/internal/titles/sources"
+	"weir/node/internal/titles/titleindex"
+	"weir/node/system/resources"
 	"weir/node/titles/channels"
 	"weir/origin"
 	"weir/origin/catalog"
@@ -34,13 +42,13 @@ import (
 // away must not hide the live channels.
 const waitForFilms = 30 * time.Second
 
-// A catalogFeed gives the catalogue, which apps read, the origin's channels and their changes.
-type catalogFeed struct {
-	catalogOptions
-	served   *catalog.Catalog
+// A Feed gives the catalogue, which apps read, the origin's channels and their changes.
+type Feed struct {
+	Options
+	Catalog  *catalog.Catalog
 	opened   time.Time
 	refusals images.Refusals
-	images   *images.Store // set by openImages
+	images   *images.Store // set by OpenImages
 	inputs   *territories.InputLog
 	behind   chan struct{} // has a signal while there is a backlog
 
@@ -57,30 +65,30 @@ type catalogFeed struct {
 	listed    *channels.FleetListings // those that the catalogue has
 }
 
-// catalogOptions are the parts of an origin that its catalogue is made of. All must be given.
-type catalogOptions struct {
-	config     func() *config.Origin // in force
-	records    records.Store
-	lineup     *channels.Lineup
-	titles     *titleIndex
-	library    *film.Library
-	schedules  *playout.Playout
-	listings   *listingMerger
-	others     *otherOrigins
-	encryption *encryption.Service
-	sources    *sources.Store
-	accounts   *subscribers.Accounts
-	packages   *subscribers.Packages
+// Options are the parts of an origin that its catalogue is made of. All must be given.
+type Options struct {
+	Config     func() *config.Origin // in force
+	Records    records.Store
+	Lineup     *channels.Lineup
+	Titles     *titleindex.Index
+	Library    *film.Library
+	Schedules  *playout.Playout
+	Listings   *listings.Merger
+	Others     *peers.Origins
+	Encryption *encryption.Service
+	Sources    *sources.Store
+	Accounts   *subscribers.Accounts
+	Packages   *subscribers.Packages
 
 	// These are not called before the node runs.
-	assets    func() fleet.LocalAssets
-	makeAsset func(context.Context, origin.AssetRequest) (origin.AssetInfo, error)
-	rights    func() *territories.Registry
+	Assets    func() fleet.LocalAssets
+	MakeAsset func(context.Context, origin.AssetRequest) (origin.AssetInfo, error)
+	Rights    func() *territories.Registry
 
-	readAfter  <-chan struct{} // is closed when the sources of the EPG may be read
-	withEdge   bool            // the node has an edge too
-	log        *slog.Logger
-	registerer prometheus.Registerer
+	ReadAfter  <-chan struct{} // is closed when the sources of the EPG may be read
+	WithEdge   bool            // the node has an edge too
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
 }
 
 type catalogSources struct {
@@ -105,7 +113,7 @@ type catalogSettings struct {
 }
 
 func catalogSettingsOf(cfg *config.Origin) catalogSettings {
-	return catalogSettings{catalog: cfg.Catalog, takesFrames: hasFFmpeg(cfg), publicURL: cfg.PublicURL, listen: cfg.Listen}
+	return catalogSettings{catalog: cfg.Catalog, takesFrames: config.HasFFmpeg(cfg), publicURL: cfg.PublicURL, listen: cfg.Listen}
 }
 
 func (s catalogSettings) showsImagesLike(other catalogSettings) bool {
@@ -119,17 +127,17 @@ var (
 	errCatalogLoading = errors.New("the catalogue waits for the list of videos")
 )
 
-// openCatalog opens the catalogue, and returns its feed.
-func openCatalog(with catalogOptions) (p *catalogFeed, err error) {
-	cfg := with.config()
-	p = &catalogFeed{catalogOptions: with, inputs: territories.NewInputLog(with.records), behind: make(chan struct{}, 1)}
+// Open opens the catalogue, and returns its feed.
+func Open(with Options) (p *Feed, err error) {
+	cfg := with.Config()
+	p = &Feed{Options: with, inputs: territories.NewInputLog(with.Records), behind: make(chan struct{}, 1)}
 	o := catalog.Options{
-		Records:        p.records,
-		Library:        &catalogLibrary{inForce: p.config, library: p.library, current: p.assets, listings: p.listings},
-		Assets:         func() []catalog.Film { return catalogFilms(nil, nil, p.assets().Assets()) },
+		Records:        p.Records,
+		Library:        &catalogLibrary{inForce: p.Config, library: p.Library, current: p.Assets, listings: p.Listings},
+		Assets:         func() []catalog.Film { return catalogFilms(nil, nil, p.Assets().Assets()) },
 		Contents:       p.contents,
 		Changes:        p.changes,
-		Revision:       func() uint64 { return p.schedules.Revision() + p.inputs.Revision() },
+		Revision:       func() uint64 { return p.Schedules.Revision() + p.inputs.Revision() },
 		Qualities:      p.qualities,
 		Published:      p.published,
 		Airing:         p.airing,
@@ -138,22 +146,22 @@ func openCatalog(with catalogOptions) (p *catalogFeed, err error) {
 		AudienceOf:     p.audienceOf,
 		Admit:          p.admit,
 		Image:          p.imagePath,
-		Elsewhere:      p.others.isElsewhere,
-		Radio:          p.titles.isRadio,
-		Running:        p.titles.running,
-		AssetsRevision: func() uint64 { return p.assets().AssetsRevision() },
-		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.lineup.Origin.RecordedSince(ctx) },
-		ReadAfter:      p.readAfter,
-		CheckMemory:    checkMemory,
-		WithEdge:       p.withEdge,
-		Log:            p.log,
-		Registerer:     p.registerer,
+		Elsewhere:      p.Others.IsElsewhere,
+		Radio:          p.Titles.IsRadio,
+		Running:        p.Titles.Running,
+		AssetsRevision: func() uint64 { return p.Assets().AssetsRevision() },
+		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.Lineup.Origin.RecordedSince(ctx) },
+		ReadAfter:      p.ReadAfter,
+		CheckMemory:    resources.CheckMemory,
+		WithEdge:       p.WithEdge,
+		Log:            p.Log,
+		Registerer:     p.Registerer,
 	}
 	if cfg.Store.Dir != "" {
 		o.Dir = filepath.Join(cfg.Store.Dir, "catalog")
 		o.KeepFree = int64(cfg.Store.KeepFree)
 	}
-	if p.served, err = catalog.New(o); err != nil {
+	if p.Catalog, err = catalog.New(o); err != nil {
 		return nil, err
 	}
 	p.opened = time.Now()
@@ -161,36 +169,36 @@ func openCatalog(with catalogOptions) (p *catalogFeed, err error) {
 }
 
 // cut makes an asset of a channel's past.
-func (p *catalogFeed) cut(ctx context.Context, name, channel string, start, end time.Time) error {
-	_, err := p.makeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
+func (p *Feed) cut(ctx context.Context, name, channel string, start, end time.Time) error {
+	_, err := p.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 	return err
 }
 
 // qualities returns the lowest quality of each channel here. Only subscribers' lists need that, and a store without records
 // may still join a pair.
-func (p *catalogFeed) qualities() map[string]catalog.Quality {
-	if p.accounts.IsEmpty() {
+func (p *Feed) qualities() map[string]catalog.Quality {
+	if p.Accounts.IsEmpty() {
 		return nil
 	}
-	return channels.LowestQualities(p.lineup.Origin.Streams())
+	return channels.LowestQualities(p.Lineup.Origin.Streams())
 }
 
 // published returns the date up to which all renditions of a channel are published, and whether its recordings should
 // wait: the peer leads it, or an origin that may have a part of them is restarting.
-func (p *catalogFeed) published(channel string) (until time.Time, wait bool) {
-	s, _ := p.lineup.Origin.Stream(channel) // one that is not there has published nothing
+func (p *Feed) published(channel string) (until time.Time, wait bool) {
+	s, _ := p.Lineup.Origin.Stream(channel) // one that is not there has published nothing
 	for _, r := range s.Renditions {
 		if !r.Dead && (until.IsZero() || r.Ends.Before(until)) {
 			until = r.Ends
 		}
 	}
-	return until, s.Role == "follower" || p.others.mayReturnWith(channel)
+	return until, s.Role == "follower" || p.Others.MayReturnWith(channel)
 }
 
 // airing returns the date up to which a channel is published, and whether its playlists end there. Of a pair, only the
 // leader says so.
-func (p *catalogFeed) airing(channel string) (until time.Time, ended bool) {
-	s, _ := p.lineup.Origin.Stream(channel) // one that is not there has published nothing
+func (p *Feed) airing(channel string) (until time.Time, ended bool) {
+	s, _ := p.Lineup.Origin.Stream(channel) // one that is not there has published nothing
 	for _, r := range s.Renditions {
 		if s.Role != "follower" && r.Ends.After(until) {
 			until = r.Ends
@@ -200,45 +208,45 @@ func (p *catalogFeed) airing(channel string) (until time.Time, ended bool) {
 }
 
 // isBehind reports whether the other origin may list more. Videos can take hours to copy, but are listed before that.
-func (p *catalogFeed) isBehind() bool {
-	s := p.others.peer.status()
-	library := p.library
+func (p *Feed) isBehind() bool {
+	s := p.Others.Peer.Status()
+	library := p.Library
 	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
 	return !s.Ready && !copiesFilms
 }
 
 // sourcesNow returns what the contents are to be made of.
-func (p *catalogFeed) sourcesNow() catalogSources {
-	from := catalogSources{fleet: p.listings.refresh(), schedules: p.listings.revision(), config: p.config(),
-		encrypted: p.encryption.Listed()}
-	if p.others.fleet != nil && from.fleet == nil {
+func (p *Feed) sourcesNow() catalogSources {
+	from := catalogSources{fleet: p.Listings.Refresh(), schedules: p.Listings.Revision(), config: p.Config(),
+		encrypted: p.Encryption.Listed()}
+	if p.Others.Fleet != nil && from.fleet == nil {
 		from.unavailable = errCatalogJoining
-	} else if p.others.peer.isPaired() && p.isBehind() {
+	} else if p.Others.Peer.IsPaired() && p.isBehind() {
 		from.unavailable = errCatalogBehind
-	} else if !p.library.Loaded() && time.Since(p.opened) < waitForFilms {
+	} else if !p.Library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
-	from.edge, from.restreams = p.lineup.EdgeConfig(), p.lineup.Restreams()
-	from.guides, from.lists = p.sources.Guides(), p.sources.Lists()
+	from.edge, from.restreams = p.Lineup.EdgeConfig(), p.Lineup.Restreams()
+	from.guides, from.lists = p.Sources.Guides(), p.Sources.Lists()
 	from.refusals = p.refusals.Revised()
 	return from
 }
 
 // contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. Only the first
 // contents have the channels, and changes brings the differences.
-func (p *catalogFeed) contents() *catalog.Contents {
+func (p *Feed) contents() *catalog.Contents {
 	before := p.cursor
-	names, all := p.lineup.Advance(&p.cursor)
+	names, all := p.Lineup.Advance(&p.cursor)
 	if all {
 		var some []string
-		some, all = p.lineup.Concerned(before, p.cursor, channels.ListsDifferently)
+		some, all = p.Lineup.Concerned(before, p.cursor, channels.ListsDifferently)
 		p.backlog = slices.AppendSeq(append(p.backlog, some...), maps.Keys(p.undefined))
 	}
 	was, from, settings := p.from, p.sourcesNow(), p.settings
 	if from.config != was.config || from.edge != was.edge {
 		settings = catalogSettingsOf(from.config)
 		all = all || settings.catalog.TimeZone != p.settings.catalog.TimeZone
-		p.backlog = append(p.backlog, p.lineup.AdvanceAddresses(&p.addresses)...)
+		p.backlog = append(p.backlog, p.Lineup.AdvanceAddresses(&p.addresses)...)
 	}
 	isFirst := p.last == nil || (from.fleet == nil) != (was.fleet == nil)
 	p.from, p.stale = from, names
@@ -253,7 +261,7 @@ func (p *catalogFeed) contents() *catalog.Contents {
 		p.stale = append(p.stale, from.lists.Differences(was.lists)...)
 	}
 	if isFirst || from.schedules != was.schedules {
-		scheduled := p.schedules.Names()
+		scheduled := p.Schedules.Names()
 		p.stale = slices.Concat(p.stale, p.scheduled, scheduled)
 		p.scheduled = scheduled
 	}
@@ -282,21 +290,21 @@ func (p *catalogFeed) contents() *catalog.Contents {
 }
 
 // allNames returns the channels that the catalogue may have.
-func (p *catalogFeed) allNames() []string {
+func (p *Feed) allNames() []string {
 	switch {
-	case p.others.fleet == nil:
-		return p.lineup.NamesWith(p.undefined)
+	case p.Others.Fleet == nil:
+		return p.Lineup.NamesWith(p.undefined)
 	case p.from.fleet == nil:
 		return nil
 	}
-	return append(p.from.fleet.Names(), p.lineup.APINames()...)
+	return append(p.from.fleet.Names(), p.Lineup.APINames()...)
 }
 
 // allChannels returns the channels for contents that replace all that the catalogue has.
-func (p *catalogFeed) allChannels(zone *time.Location) (all []catalog.Channel) {
+func (p *Feed) allChannels(zone *time.Location) (all []catalog.Channel) {
 	p.stale, p.backlog, p.listed = nil, nil, p.from.fleet
-	if p.others.fleet == nil {
-		p.undefined = p.lineup.UndefinedNames()
+	if p.Others.Fleet == nil {
+		p.undefined = p.Lineup.UndefinedNames()
 	}
 	for _, c := range p.channels(p.allNames(), zone) {
 		if c != nil { // else it was removed meanwhile
@@ -306,13 +314,13 @@ func (p *catalogFeed) allChannels(zone *time.Location) (all []catalog.Channel) {
 	return all
 }
 
-// relistAtOnce is how many channels of the backlog the catalogue receives in one call, for which its readers wait.
-const relistAtOnce = 100
+// RelistAtOnce is how many channels of the backlog the catalogue receives in one call, for which its readers wait.
+const RelistAtOnce = 100
 
 // changes returns the channels that differ from what the catalogue has, and some of the backlog.
-func (p *catalogFeed) changes() map[string]*catalog.Channel {
+func (p *Feed) changes() map[string]*catalog.Channel {
 	names := append(p.stale, p.comingAndGoing()...)
-	n := min(len(p.backlog), relistAtOnce)
+	n := min(len(p.backlog), RelistAtOnce)
 	names = append(names, p.backlog[:n]...)
 	p.stale, p.backlog = nil, p.backlog[n:]
 	if len(p.backlog) > 0 {
@@ -321,12 +329,12 @@ func (p *catalogFeed) changes() map[string]*catalog.Channel {
 	return p.channels(names, p.last.Zone)
 }
 
-// clearBacklog has the catalogue take the backlog without waiting for requests, until ctx is done.
-func (p *catalogFeed) clearBacklog(ctx context.Context) error {
+// Run has the catalogue take the backlog without waiting for requests, until ctx is done.
+func (p *Feed) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-p.behind:
-			p.served.TakeChanges()
+			p.Catalog.TakeChanges()
 		case <-ctx.Done():
 			return nil
 		}
@@ -334,10 +342,10 @@ func (p *catalogFeed) clearBacklog(ctx context.Context) error {
 }
 
 // comingAndGoing returns the channels that have changed since its last call, but not by this node's config or the API.
-func (p *catalogFeed) comingAndGoing() []string {
-	if p.others.fleet == nil {
+func (p *Feed) comingAndGoing() []string {
+	if p.Others.Fleet == nil {
 		was := p.undefined
-		p.undefined = p.lineup.UndefinedNames()
+		p.undefined = p.Lineup.UndefinedNames()
 		return channels.Differing(was, p.undefined)
 	}
 	if p.listed == p.from.fleet {
@@ -348,18 +356,18 @@ func (p *catalogFeed) comingAndGoing() []string {
 	if all {
 		p.backlog = p.allNames()
 	}
-	return append(names, p.schedules.Names()...) // they were configured anew with it
+	return append(names, p.Schedules.Names()...) // they were configured anew with it
 }
 
 // channels returns some channels for the catalogue, with nil for one that is not listed.
-func (p *catalogFeed) channels(names []string, zone *time.Location) map[string]*catalog.Channel {
+func (p *Feed) channels(names []string, zone *time.Location) map[string]*catalog.Channel {
 	switch {
-	case len(names) == 0 || p.others.fleet != nil && p.listed == nil:
+	case len(names) == 0 || p.Others.Fleet != nil && p.listed == nil:
 		return nil
-	case p.others.fleet != nil:
+	case p.Others.Fleet != nil:
 		return p.fleetChannels(names)
 	}
-	l := p.lineup
+	l := p.Lineup
 	some := make(map[string]*catalog.Channel, len(names))
 	for _, name := range names {
 		some[name] = nil
@@ -371,10 +379,10 @@ func (p *catalogFeed) channels(names []string, zone *time.Location) map[string]*
 }
 
 // fleetChannels is channels in a fleet, where each has the zone of its node.
-func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel {
+func (p *Feed) fleetChannels(names []string) map[string]*catalog.Channel {
 	some, zones := map[string]*catalog.Channel{}, map[string]*time.Location{}
 	for _, name := range names {
-		if !p.listed.Has(name) && !p.lineup.IsFromAPI(name) {
+		if !p.listed.Has(name) && !p.Lineup.IsFromAPI(name) {
 			some[name] = nil
 			continue
 		}
@@ -382,17 +390,17 @@ func (p *catalogFeed) fleetChannels(names []string) map[string]*catalog.Channel 
 		if zones[l.Zone] == nil {
 			zones[l.Zone] = (&config.Catalog{TimeZone: l.Zone}).Zone()
 		}
-		some[name] = new(p.channel(name, p.lineup.WithDefinition(name, l), zones[l.Zone]))
+		some[name] = new(p.channel(name, p.Lineup.WithDefinition(name, l), zones[l.Zone]))
 	}
 	return some
 }
 
-func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
+func (p *Feed) channel(name string, cfg channels.Listing, zone *time.Location) catalog.Channel {
 	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth, Window: cfg.Window}
 	c.List = p.from.lists.Of(name)
-	c.Event = p.lineup.EventOf(name, cfg.Event)
-	c.Relays = slices.Concat(cfg.Relays, p.lineup.Relays(name))
-	for _, title := range p.lineup.Restreams().Into[name] {
+	c.Event = p.Lineup.EventOf(name, cfg.Event)
+	c.Relays = slices.Concat(cfg.Relays, p.Lineup.Relays(name))
+	for _, title := range p.Lineup.Restreams().Into[name] {
 		c.Relays = append(c.Relays, catalog.Relayed{Title: title})
 	}
 	if len(cfg.Programmes) > 0 {
@@ -400,9 +408,28 @@ func (p *catalogFeed) channel(name string, cfg channels.Listing, zone *time.Loca
 	}
 	if programmes, status := p.guide(name); programmes != nil {
 		c.Programmes = append(c.Programmes, programmes)
-		c.Loading = func() bool { return p.schedules.IsPlanning(name) }
+		c.Loading = func() bool { return p.Schedules.IsPlanning(name) }
 		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window
 		c.Event = catalog.Event{} // a schedule has no start and no end
 	}
 	return c
+}
+
+// maxGuide bounds the programmes of a scheduled channel in the EPG.
+const maxGuide = 20_000
+
+// guide returns the programmes of a scheduled channel, and its status.
+func (p *Feed) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
+	s, ok := p.Schedules.Status(channel)
+	if !ok {
+		return nil, s
+	}
+	return func(from, to time.Time) (list []catalog.Programme) {
+		for _, a := range p.Schedules.Airings(channel, from, to, maxGuide) {
+			if start, end := a.Start.Round(time.Second), a.End.Round(time.Second); end.After(start) {
+				list = append(list, catalog.Programme{Start: start, End: end, Film: a.Programme})
+			}
+		}
+		return list
+	}, s
 }

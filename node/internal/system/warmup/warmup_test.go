@@ -1,4 +1,4 @@
-package node
+package warmup
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 )
 
 func TestEachSpareConnectionIsWarmedUpOnce(t *testing.T) {
-	w := &warmer{next: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+	w := &Handler{Next: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
 		return web.Text(http.StatusOK, "news"), nil
 	})}
 	f := func(remote, path string, want int) {
@@ -20,8 +20,8 @@ func TestEachSpareConnectionIsWarmedUpOnce(t *testing.T) {
 			t.Errorf("%s gets %d bytes of %s, want %d (%v)", remote, len(body), path, want, err)
 		}
 	}
-	f("192.0.2.1:1000", warmUpPath, warmUpBytes)
-	f("192.0.2.1:1000", warmUpPath, 0)
-	f("192.0.2.1:1001", warmUpPath, warmUpBytes)
+	f("192.0.2.1:1000", path, warmUpBytes)
+	f("192.0.2.1:1000", path, 0)
+	f("192.0.2.1:1001", path, warmUpBytes)
 	f("192.0.2.1:1002", "/live/news/index.m3u8", len("news"))
 }

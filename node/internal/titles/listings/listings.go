@@ -1,4 +1,6 @@
-package node
+// Package listings merges what the nodes of a fleet list, and keeps in force the schedules that follow from that, from
+// the config file and from the API.
+package listings
 
 import (
 	"log/slog"
@@ -7,17 +9,18 @@ import (
 	"sync/atomic"
 
 	"weir/internal/storage/records"
+	"weir/node/internal/control/peers"
 	"weir/node/titles/channels"
 	"weir/origin/playout"
 )
 
-// A listingMerger merges what the nodes of a fleet list. It keeps the schedules in force that follow from the result,
+// A Merger merges what the nodes of a fleet list. It keeps the schedules in force that follow from the result,
 // the config file and the API, also outside a fleet.
-type listingMerger struct {
+type Merger struct {
 	log     *slog.Logger
 	lineup  *channels.Lineup
 	playout *playout.Playout
-	others  *otherOrigins
+	others  *peers.Origins
 
 	mu      sync.Mutex // is held while merged, view or the schedules are replaced
 	merged  atomic.Pointer[channels.FleetListings]
@@ -26,15 +29,15 @@ type listingMerger struct {
 	changes atomic.Uint64
 }
 
-// newListingMerger returns a merger that configures the schedules of p.
-func newListingMerger(l *channels.Lineup, p *playout.Playout, others *otherOrigins, log *slog.Logger) *listingMerger {
-	return &listingMerger{log: log, lineup: l, playout: p, others: others}
+// NewMerger returns a merger that configures the schedules of p.
+func NewMerger(l *channels.Lineup, p *playout.Playout, others *peers.Origins, log *slog.Logger) *Merger {
+	return &Merger{log: log, lineup: l, playout: p, others: others}
 }
 
-// refresh returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
+// Refresh returns the listings of the origin's fleet; nil: it is in none, or has not read them yet. It puts their
 // schedules in force.
-func (l *listingMerger) refresh() *channels.FleetListings {
-	f := l.others.fleet
+func (l *Merger) Refresh() *channels.FleetListings {
+	f := l.others.Fleet
 	if f == nil || !f.Started() {
 		return nil
 	}
@@ -54,27 +57,27 @@ func (l *listingMerger) refresh() *channels.FleetListings {
 	return m
 }
 
-// nodeListings returns those of the origin's fleet, or nil.
-func (l *listingMerger) nodeListings() *channels.NodeListings {
+// NodeListings returns those of the origin's fleet, or nil.
+func (l *Merger) NodeListings() *channels.NodeListings {
 	if m := l.merged.Load(); m != nil {
 		return m.NodeListings
 	}
 	return nil
 }
 
-// revision counts the changes of the schedules.
-func (l *listingMerger) revision() uint64 { return l.changes.Load() }
+// Revision counts the changes of the schedules.
+func (l *Merger) Revision() uint64 { return l.changes.Load() }
 
-// schedulesChanged has the playout, the catalogue and the fleet follow a reload or a change by the API.
-func (l *listingMerger) schedulesChanged() {
+// SchedulesChanged has the playout, the catalogue and the fleet follow a reload or a change by the API.
+func (l *Merger) SchedulesChanged() {
 	l.mu.Lock()
 	l.configureSchedules(l.merged.Load())
 	l.mu.Unlock()
-	l.others.refreshOffer()
+	l.others.RefreshOffer()
 }
 
 // configureSchedules puts all schedules in force. The caller holds l.mu.
-func (l *listingMerger) configureSchedules(merged *channels.FleetListings) {
+func (l *Merger) configureSchedules(merged *channels.FleetListings) {
 	all := l.lineup.Stored.WithFiles(l.lineup.Config(), merged)
 	if err := l.playout.Configure(all); err != nil {
 		l.log.Error("schedules cannot be changed", "error", err)
@@ -85,7 +88,7 @@ func (l *listingMerger) configureSchedules(merged *channels.FleetListings) {
 	}
 }
 
-// scheduler returns what the API changes schedules with.
-func (l *listingMerger) scheduler(store records.Store) channels.Scheduler {
-	return channels.Scheduler{Lineup: l.lineup, Records: store, Listings: l.refresh}
+// Scheduler returns what the API changes schedules with.
+func (l *Merger) Scheduler(store records.Store) channels.Scheduler {
+	return channels.Scheduler{Lineup: l.lineup, Records: store, Listings: l.Refresh}
 }
