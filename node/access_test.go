@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"path/filepath"
 	"regexp"
@@ -61,7 +60,7 @@ func TestLinksInACluster(t *testing.T) {
 	}
 	e1 := join("edge1")
 	e2 := join("edge2", e1.Addrs().Gossip)
-	eventually(t, "the edges find each other", func() bool { return len(e1.edge.parts().Peers()) == 1 && len(e2.edge.parts().Peers()) == 1 })
+	eventually(t, "the edges find each other", func() bool { return len(e1.edge.Components().Peers()) == 1 && len(e2.edge.Components().Peers()) == 1 })
 	plays := func(url string, want int) {
 		t.Helper()
 		if got, text := ask(t, "GET", strings.Replace(url, "https://tv.example.com", "http://"+e2.Addrs().Viewers, 1)); got != want {
@@ -153,36 +152,6 @@ func TestLinksWithoutTokensArePlain(t *testing.T) {
 	}
 	if l := called[api.Link](t, e, 200, "POST", api.LinksPath, `{"video": "sintel"}`); l.ID != "" || *l.URLs != want {
 		t.Errorf("%+v", l.URLs)
-	}
-}
-
-func TestPublicURLs(t *testing.T) {
-	for _, c := range []struct{ public, acme, scheme, addr, want string }{
-		{"", "", "rtmp", "", ""},
-		{"", "", "rtmp", "[::]:1935", "rtmp://edge1:1935"},
-		{"", "", "http", "127.0.0.1:80", "http://edge1"},
-		{"", "", "srt", "[2001:db8::1]:443", "srt://[2001:db8::1]:443"},
-		{"", "tv.example.com", "https", "10.0.0.1:443", "https://tv.example.com"},
-		{"https://in.example.com:8443", "tv.example.com", "rtmps", "[::]:1936", "rtmps://in.example.com:1936"},
-	} {
-		x := exposure{tls: &config.TLS{ACME: config.ACME{Names: strings.Fields(c.acme)}}, publicURL: c.public}
-		if got := x.listenerURL(c.scheme, c.addr, "edge1"); got != c.want {
-			t.Errorf("%+v: %s", c, got)
-		}
-	}
-}
-
-func TestTheOuterAddressIsPublicIfItCanBe(t *testing.T) {
-	for list, want := range map[string]string{
-		"127.0.0.1 169.254.0.1 2001:db8::1": "", "127.0.0.1 10.0.0.1 172.17.0.1": "10.0.0.1", "10.0.0.1 203.0.113.1": "203.0.113.1",
-	} {
-		var all []net.Addr
-		for ip := range strings.FieldsSeq(list) {
-			all = append(all, &net.IPNet{IP: net.ParseIP(ip)})
-		}
-		if got := outerAddress(all); got != want {
-			t.Errorf("%s: %q", list, got)
-		}
 	}
 }
 

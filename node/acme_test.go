@@ -96,7 +96,7 @@ func (s *acmeSite) close(ports string) {
 	s.closed = ports
 }
 
-func stopped(n *running) bool { return n.core.state.Stopping() }
+func stopped(n *running) bool { return n.core.State.Stopping() }
 func ordered(n *running) bool { return strings.Contains(n.log.String(), "ordering a certificate") }
 
 // section is the key tls of a node that orders from the site's CA, and keeps its certificates in dir.
@@ -231,7 +231,7 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 	// An edge without tls.acme refuses letters quietly.
 	var to cluster.Peer
 	eventually(t, "the new edge knows the one without tls.acme", func() bool {
-		for _, p := range e.edge.parts().Peers() {
+		for _, p := range e.edge.Components().Peers() {
 			if p.Name() == plain.Name() {
 				to = p
 			}
@@ -453,7 +453,7 @@ func acmeChangeOfCA(t *testing.T) {
 	file := write(t, filepath.Join(dir, "eab.key"), key+"=\r\n")
 	reload(func(c *config.Edge) { c.TLS = next.config(dir, ", eab_key_id: kid-1, eab_key_file: "+file).TLS })
 	next.shared(nil, e)
-	if strings.Contains(e.log.String(), key) || strings.Contains(string(e.edge.inForce().get().Effective()), key) {
+	if strings.Contains(e.log.String(), key) || strings.Contains(string(e.edge.InForce().Get().Effective()), key) {
 		t.Error("the binding's key is shown")
 	}
 }

@@ -103,7 +103,7 @@ func (l *listenerUnderTest) kindsOfCaller(t *testing.T, n *running) []kindOfCall
 		{"this machine by IPv6", local, "[::1]:5", nil},
 		{"this machine with a wrong token", local, here, bearer("wrong-token-0123456789")},
 		{"this machine with a wrong local credential", local, here, []string{api.CredentialField, "WRONG"}},
-		{"another machine with the local credential", stranger, there, []string{api.CredentialField, n.core.admin.credential}},
+		{"another machine with the local credential", stranger, there, []string{api.CredentialField, n.core.Admin.Credential}},
 		{"a read-only token", readOnlyToken, there, bearer(readerSecret)},
 		{"a read-only token on this machine", readOnlyToken, here, bearer(readerSecret)},
 		{"its login", readOnlyToken, there, login(readerSecret)},

@@ -40,7 +40,7 @@ func TestAReaderSeesNoTokenOfAnyURL(t *testing.T) {
 	c.Store.Dir, c.Store.KeepFree = t.TempDir(), 16*config.MiB
 	var l listenerUnderTest
 	w := walker{t, startOrigin(t, c, func(o *Options[config.Origin]) { o.observe = l.observe }), operatorSecret}
-	if _, err := w.node.origin.parts().Videos.Add(t.Context(), "news", fstest.MapFS{
+	if _, err := w.node.origin.Components().Videos.Add(t.Context(), "news", fstest.MapFS{
 		"index.m3u8": {Data: []byte("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1000\nvideo.m3u8\n")},
 		"video.m3u8": {Data: []byte("#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-KEY:METHOD=AES-128,URI=\"https://keys.example/1\"\n#EXTINF:4,\n0.ts\n#EXT-X-ENDLIST\n")},
 		"0.ts":       {Data: []byte("sixteen bytes, and sixteen more.")},

@@ -47,15 +47,15 @@ func operateBeside(b *testing.B, cfg *config.Origin, others int) {
 	start(b, o, &record{}, nil)
 	c, err := api.New(api.Options{URL: "http://" + o.Addrs().Admin, Token: adminToken})
 	must(c, err)
-	f := o.origin.parts().Others.Fleet
+	f := o.origin.Components().Others.Fleet
 	eventually(b, "the node is in its fleet", func() bool { return f == nil || f.Lineup().Room > 0 })
 	var list api.ImportRequest
 	for i := range others {
 		list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint(source, i)})
 	}
 	must(c.Import(b.Context(), list))
-	eventually(b, "FFmpeg is found", func() bool { return o.origin.parts().Transcoder.Encoder() != nil })
-	e := o.origin.parts().Transcoder.Encoder()
+	eventually(b, "FFmpeg is found", func() bool { return o.origin.Components().Transcoder.Encoder() != nil })
+	e := o.origin.Components().Transcoder.Encoder()
 	for deadline := time.Now().Add(5 * time.Minute); len(e.Channels()) < others; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			b.Fatal("the encoder has not received the channels")

@@ -16,6 +16,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/node/config"
+	"weir/node/internal/assembly/core"
 	"weir/node/internal/titles/catalogfeed"
 )
 
@@ -172,7 +173,7 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer o.Close()
-	parts := o.origin.parts()
+	parts := o.origin.Components()
 	all := map[string]json.RawMessage{}
 	for i := range 3*catalogfeed.RelistAtOnce + 1 {
 		all[fmt.Sprint("c", i)] = []byte(`{"input": "http://127.0.0.1:9/"}`)
@@ -181,9 +182,9 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts.Catalog.TakeChanges()
-	next := *o.origin.inForce().get()
+	next := *o.origin.InForce().Get()
 	next.Channels.Defaults.Description = "New"
-	o.origin.inForce().start(&next)
+	o.origin.InForce().Start(&next)
 
 	listing, _ := parts.Catalog.Listings() // it shows later changes, and does not look for them
 	lacking := func() int {
@@ -248,7 +249,7 @@ func TestAPageOfAFleetDescribesOnlyItsChannels(t *testing.T) {
 
 // A config file with thousands of channels is loaded once for a change of a setting, and not again to apply it.
 func TestASettingIsAppliedAsItWasTried(t *testing.T) {
-	l := &layered[config.Origin]{log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry(), "", new(state))}
+	l := &layered[config.Origin]{log: slog.New(slog.DiscardHandler), metrics: newMetrics(prometheus.NewRegistry(), "", new(core.State))}
 	l.state.Store(&layering[config.Origin]{base: originConfig()})
 	f := func(tried, applied string) (reused bool) {
 		t.Helper()

@@ -349,7 +349,7 @@ func TestADrainOutlastsAStop(t *testing.T) {
 
 	order("e2/drain")
 	startAgain("draining", 503)
-	s, err := status.Summarize(t.Context(), []*api.Client{e1.core.ownClient()})
+	s, err := status.Summarize(t.Context(), []*api.Client{e1.core.OwnClient()})
 	if err != nil || !slices.Equal(s.Drained, []string{"edge e2"}) {
 		t.Errorf("the status names %v: %v", s.Drained, err)
 	}

@@ -21,13 +21,13 @@ func TestReloadChangesClusterSecrets(t *testing.T) {
 		t.Helper()
 		next := *cfg
 		next.Cluster.Secret, next.Cluster.Accept = secret, accept
-		b.core.settings.layers.(*layered[config.Edge]).reread = func() (*config.Edge, error) { return &next, nil }
+		b.core.Settings.Layers.(*layered[config.Edge]).reread = func() (*config.Edge, error) { return &next, nil }
 		if _, err := b.Reload(); err != nil {
 			t.Fatal(err)
 		}
-		return b.core.seat.Cluster().Keys().Keys
+		return b.core.Seat.Cluster().Keys().Keys
 	}
-	first := b.core.seat.Cluster().Keys().Keys
+	first := b.core.Seat.Cluster().Keys().Keys
 	both := apply("a secret for tests only", "another secret for tests")
 	turned := apply("another secret for tests", "a secret for tests only")
 	last := apply("another secret for tests")

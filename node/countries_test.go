@@ -78,14 +78,14 @@ func TestTokensLimitedToCountries(t *testing.T) {
 
 	moved := database(t, 2e9, "iso_code", map[string]string{"192.0.2.0/24": "FR", "198.51.100.0/24": "DE"})
 	write(t, file, moved[:len(moved)/2]) // whoever fetches it is half done
-	e.edge.parts().Countries.Refresh()
-	e.edge.parts().Countries.Refresh()
+	e.edge.Components().Countries.Refresh()
+	e.edge.Components().Countries.Refresh()
 	plays(true, "192.0.2.7")
 	if n := strings.Count(e.log.String(), "tokens.countries_file: "+file); n != 1 {
 		t.Errorf("told %d times", n)
 	}
 	write(t, file, moved)
-	e.edge.parts().Countries.Refresh()
+	e.edge.Components().Countries.Refresh()
 	plays(true, "198.51.100.1")
 	plays(false, "192.0.2.7")
 	made(2e9)

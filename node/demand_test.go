@@ -318,7 +318,7 @@ func TestRequestsOfNoViewerOpenNoChannel(t *testing.T) {
 	refused, _ := ask(t, "GET", url)
 	probe, _ := ask(t, "OPTIONS", url, key...)
 	segment, _ := ask(t, "GET", resolve(t, url, "video/a-1.m4s"), key...)
-	if watched := o.origin.parts().Transcoder.Encoder().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || len(watched) > 0 {
+	if watched := o.origin.Components().Transcoder.Encoder().Watched(); refused/100 != 4 || probe != 204 || segment != 404 || len(watched) > 0 {
 		t.Errorf("%d %d %d; watched: %v", refused, probe, segment, watched)
 	}
 	if status, text := ask(t, "GET", url, key...); status != http.StatusOK {

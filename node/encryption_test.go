@@ -173,7 +173,7 @@ func TestADeletedEntryDisclosesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the entry is remembered", func() bool {
-		r, _ := s.origin.parts().Records.Get(t.Context(), "encryption", "former/live/news")
+		r, _ := s.origin.Components().Records.Get(t.Context(), "encryption", "former/live/news")
 		return r.Value != nil
 	})
 	s.halt()

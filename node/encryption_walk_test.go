@@ -193,7 +193,7 @@ func (s *pairSite) storeFolder(name, ext string, variants ...string) string {
 	if len(variants) > 0 {
 		folder["index.m3u8"] = &fstest.MapFile{Data: []byte(index)}
 	}
-	info, err := s.origin.parts().Videos.Add(s.t.Context(), name, folder, nil)
+	info, err := s.origin.Components().Videos.Add(s.t.Context(), name, folder, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				t.Fatal(err)
 			}
 			replaced := s.storeFolder("sintel", ".mp4")
-			defer s.origin.parts().Videos.Hold("sintel", path.Base(replaced))()
+			defer s.origin.Components().Videos.Hold("sintel", path.Base(replaced))()
 			s.storeFolder("sintel", ".m4s")
 			odd := s.storeFolder("odd", ".jpg")
 			s.schedule("cinema", "0", "sintel", "free")
@@ -264,7 +264,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				}
 				edges = append(edges, startEdge(t, c))
 			}
-			eventually(t, "the edges find each other", func() bool { return edges[0].core.seat.Alive() == 2 && edges[1].core.seat.Alive() == 2 })
+			eventually(t, "the edges find each other", func() bool { return edges[0].core.Seat.Alive() == 2 && edges[1].core.Seat.Alive() == 2 })
 			withDisk := edgeConfig("http://" + s.Addrs().Viewers)
 			withDisk.Cache.Disk = config.Disk{Dir: filepath.Join(t.TempDir(), "cache"), Max: 256 * config.MiB}
 			down := startEdge(t, withDisk)
@@ -296,10 +296,10 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 			play(t, "http://"+down.Addrs().Viewers+free)
 			down.end(t)
 
-			if err := s.origin.parts().Origin.RemoveAssetByID("removed", ""); err != nil {
+			if err := s.origin.Components().Origin.RemoveAssetByID("removed", ""); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.origin.parts().Videos.Remove(ctx, "pilot"); err != nil {
+			if err := s.origin.Components().Videos.Remove(ctx, "pilot"); err != nil {
 				t.Fatal(err)
 			}
 			s.encrypt("series", "Dragons", scheme)

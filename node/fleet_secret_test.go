@@ -29,7 +29,7 @@ func TestTheFleetsSecretIsReplaced(t *testing.T) {
 		eventually(t, "all nodes", func() bool { return strings.Count(a.sends("GET secrets"), "name:fleet") == nodes })
 	}
 	reaches(2)
-	former := a.origin.parts().Database.Secret()
+	former := a.origin.Components().Database.Secret()
 	thief, err := link.NewMesh(string(former), tunnel.Direct, a.log.logger())
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestTheFleetsSecretIsReplaced(t *testing.T) {
 	}
 	a.sends(`POST secrets/fleet/replace {"grace": 0}`)
 	eventually(t, "the end of the former secret", func() bool { return !isAdmitted() })
-	eventually(t, "the database", func() bool { return !bytes.Equal(b.origin.parts().Database.Secret(), former) })
+	eventually(t, "the database", func() bool { return !bytes.Equal(b.origin.Components().Database.Secret(), former) })
 	join("c")
 	reaches(3)
 }
@@ -62,7 +62,7 @@ func TestThePairsKeyIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range []*pairSite{a, b} {
-		eventually(t, "the end of the former key", func() bool { return !strings.Contains(fmt.Sprint(s.origin.inForce().get().Peer.Keys), pairKey) })
+		eventually(t, "the end of the former key", func() bool { return !strings.Contains(fmt.Sprint(s.origin.InForce().Get().Peer.Keys), pairKey) })
 	}
 	b.halt()
 	b.startWithStore("") // which writes the former key back to its file

@@ -105,7 +105,7 @@ func TestALoneMachineTakesAnEdgeByAReload(t *testing.T) {
 	}
 
 	first.becomes("listen: "+outer, member("127.0.0.1:0"))
-	<-first.core.seat.Cluster().Up()
+	<-first.core.Seat.Cluster().Up()
 	c := edgeConfig("http://" + outer)
 	c.Cluster.Secret, c.Steering.Public = pairKey, "http://two.example"
 	next := *c

@@ -23,7 +23,7 @@ import (
 // awaitProblem waits until a node lists so many machines with their use, and a problem that matches want.
 func (r *running) awaitProblem(t *testing.T, machines int, want string) {
 	t.Helper()
-	c, err := api.New(api.Options{URL: "http://" + r.Addrs().Admin, Credential: r.core.admin.credential})
+	c, err := api.New(api.Options{URL: "http://" + r.Addrs().Admin, Credential: r.core.Admin.Credential})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func TestEdgeServesHTTP3(t *testing.T) {
 	})
 
 	renewed := ca.pair("edge", "edge.example", time.Now().Add(2*time.Hour))
-	e.edge.parts().Viewers.certificates.Refresh()
+	e.edge.Components().Viewers.Certificates.Refresh()
 	if !fetched(t, overQUIC(t, ca, ""), e).TLS.PeerCertificates[0].Equal(renewed) {
 		t.Error("the renewed certificate is not shown")
 	}

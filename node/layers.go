@@ -11,6 +11,9 @@ import (
 	"sync/atomic"
 
 	"weir/node/config"
+	"weir/node/control/settings"
+	"weir/node/internal/assembly/core"
+	"weir/node/internal/assembly/reload"
 )
 
 // layered lays the service's settings into a node's config, and loads that again when a layer or the file changes.
@@ -23,7 +26,7 @@ type layered[C config.Config] struct {
 
 	// These are nil while the node is assembled, since its parts are then made of the loaded config.
 	changing sync.Locker // is held through each change of the config in force
-	stage    func(*changes, *C) (Applied, error)
+	stage    func(*reload.Changes, *C) (Applied, error)
 }
 
 // A layering is the result of one load. It never changes.
@@ -38,22 +41,22 @@ func (l *layered[C]) loaded() *C { return l.state.Load().loaded }
 // A reloadable holds a role's config in force. It is locked through each change.
 type reloadable[C config.Config] interface {
 	sync.Locker
-	stage(c *changes, next *C) (Applied, error)
-	refresh() error
+	Stage(c *reload.Changes, next *C) (Applied, error)
+	RefreshSecrets() error
 }
 
 // govern has all further changes of the config go through a role whose parts are made, and serves the admin listener.
-func (l *layered[C]) govern(n *Node, inForce reloadable[C], r role) error {
-	l.changing, l.stage = inForce, inForce.stage
-	n.reload, n.applyLayers, n.drain = l.reload, l.applyLayers, r.drain
-	return n.core.serveAdmin(r, controls{reload: n.Reload, applyLayers: n.ApplyLayers, refreshSecrets: inForce.refresh})
+func (l *layered[C]) govern(n *Node, inForce reloadable[C], r core.Role) error {
+	l.changing, l.stage = inForce, inForce.Stage
+	n.reload, n.applyLayers, n.drain = l.reload, l.applyLayers, r.Drain
+	return n.core.ServeAdmin(r, core.Controls{Reload: n.Reload, ApplyLayers: n.ApplyLayers, RefreshSecrets: inForce.RefreshSecrets})
 }
 
 // reload implements [Node.Reload].
 func (l *layered[C]) reload() (Applied, error) {
 	l.changing.Lock()
 	defer l.changing.Unlock()
-	return reload(l.log, l.metrics, l.reread, func(c *changes, base *C) (Applied, error) {
+	return reloadFile(l.log, l.metrics, l.reread, func(c *reload.Changes, base *C) (Applied, error) {
 		now := l.state.Load()
 		next, err := lay(base, now.service)
 		if err != nil {
@@ -68,7 +71,7 @@ func (l *layered[C]) reload() (Applied, error) {
 	})
 }
 
-// applyLayers implements [Node.ApplyLayers].
+// ApplyLayers implements [Node.ApplyLayers].
 func (l *layered[C]) applyLayers() (Applied, error) {
 	l.changing.Lock()
 	defer l.changing.Unlock()
@@ -95,13 +98,13 @@ func (l *layered[C]) change(base *C, service config.Service) (Applied, error) {
 	if err != nil {
 		return Applied{}, err
 	}
-	var c changes
+	var c reload.Changes
 	done, err := l.prepare(&c, next)
 	if err != nil {
-		c.discard()
+		c.Discard()
 		return Applied{}, err
 	}
-	c.commit()
+	c.Commit()
 	l.metrics.pending.Set(float64(len(done.Restart)))
 	if len(done.Live) > 0 {
 		l.log.Info("the service has changed this node's config", "keys", done.Live)
@@ -133,11 +136,11 @@ func lay[C config.Config](base *C, service config.Service) (next *layering[C], e
 	return next, err
 }
 
-func (l *layered[C]) prepare(c *changes, next *layering[C]) (done Applied, err error) {
+func (l *layered[C]) prepare(c *reload.Changes, next *layering[C]) (done Applied, err error) {
 	if l.stage != nil {
 		done, err = l.stage(c, next.loaded)
 	}
-	c.add(func() {
+	c.Add(func() {
 		was := l.state.Swap(next)
 		for key, why := range next.unfit {
 			if was.unfit[key] != why {
@@ -166,3 +169,17 @@ func (l *layered[C]) Try(service config.Service) (any, error) {
 	}
 	return loaded, err
 }
+
+// openLayers lays the node's copy of the settings into o.Config.
+func openLayers[C config.Config](n *Node, o *Options[C], encoder bool) *layered[C] {
+	l := &layered[C]{reread: o.Reread, log: n.core.Log, metrics: n.metrics}
+	l.state.Store(&layering[C]{base: o.Config, loaded: o.Config})
+	n.core.Settings.Layers = l
+	n.core.Settings.Keeper = settings.Open(settings.Options{File: settings.FileOf(o.Config, encoder), Encoder: encoder, Node: l, Log: n.core.Log, Registerer: n.core.Registry})
+	o.Config = l.loaded()
+	return l
+}
+
+// ApplyLayers is [Node.Reload] for a change of the service's machines. It takes the config file as it was last read, since
+// an operator may be editing it.
+func (n *Node) ApplyLayers() (Applied, error) { return n.applyLayers() }

@@ -120,7 +120,7 @@ func BenchmarkVideoList(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				if c.query == "" {
-					if err := o.origin.parts().Catalog.EditVersion(catalog.KindFilm, "video-00001", "", catalog.Edit{Title: new(fmt.Sprint(i))}); err != nil {
+					if err := o.origin.Components().Catalog.EditVersion(catalog.KindFilm, "video-00001", "", catalog.Edit{Title: new(fmt.Sprint(i))}); err != nil {
 						b.Fatal(err)
 					}
 				}

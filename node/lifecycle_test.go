@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,53 +12,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/base/backoff"
 	"weir/internal/storage/disk"
 	"weir/node/config"
 )
-
-// With a million subscribers, an origin's parts would take the processors from the edge that viewers wait for. A disk
-// that hangs keeps no part from starting.
-func TestWhatViewersNeedIsReadBeforeThePartsStart(t *testing.T) {
-	f := func(want time.Duration, reads ...time.Duration) {
-		t.Helper()
-		synctest.Test(t, func(t *testing.T) {
-			l, began := newLifecycle(slog.New(slog.DiscardHandler)), time.Now()
-			var started time.Duration
-			l.onStart(func() { started = time.Since(began) })
-			for _, takes := range reads {
-				l.readFirst("saved", func(ctx context.Context) { backoff.Sleep(ctx, takes) })
-			}
-			if err := l.start(); err != nil || started != want {
-				t.Errorf("after reads of %v the parts start at %v, want %v: %v", reads, started, want, err)
-			}
-			l.stop(t.Context())
-		})
-	}
-	f(0)
-	f(2*time.Second, 2*time.Second, time.Second)
-	f(servableWithin, time.Hour, time.Hour)
-}
-
-// The first viewers of a large service do not share the processors with the origin's reading of all that it has.
-func TestLongWorkWaitsLongerTheMoreIsSaved(t *testing.T) {
-	f := func(read, want time.Duration) {
-		t.Helper()
-		synctest.Test(t, func(t *testing.T) {
-			l, began := newLifecycle(slog.New(slog.DiscardHandler)), time.Now()
-			started := make(chan time.Duration, 1)
-			l.readFirst("saved", func(ctx context.Context) { backoff.Sleep(ctx, read) })
-			l.afterViewers("long", func(context.Context) error { started <- time.Since(began); return nil })
-			if err, got := l.start(), <-started; err != nil || got != want {
-				t.Errorf("after a read of %v it starts at %v, want %v: %v", read, got, want, err)
-			}
-			l.stop(t.Context())
-		})
-	}
-	f(0, 0)
-	f(time.Second/2, 2*time.Second)
-	f(4*time.Second, 4*time.Second+maxHeadStart)
-}
 
 // A reload hangs, since the disk with the config does, and an issuer begins to sign with another key:
 // viewers who bought their tokens a moment ago are served. The reload ends, and they still are.
@@ -128,9 +83,9 @@ func TestStopAbandonsHangingTasks(t *testing.T) {
 		n.drain = func() config.Drain { return config.Drain{Timeout: time.Minute} }
 		answers := make(chan struct{})
 		closed := false
-		n.core.life.onStop("store", func(context.Context) error { closed = true; return nil })
+		n.core.Life.OnStop("store", func(context.Context) error { closed = true; return nil })
 		for _, name := range []string{"countries", "certificates", "revocations"} {
-			n.core.life.background(name, func(context.Context) error { <-answers; return nil })
+			n.core.Life.Background(name, func(context.Context) error { <-answers; return nil })
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		stop()

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"weir/internal/base/metric"
-	"weir/internal/protocol/api"
+	"weir/node/internal/assembly/core"
 )
 
 type metrics struct {
@@ -17,46 +17,7 @@ type metrics struct {
 	restartWait       prometheus.Gauge
 }
 
-func newSourceBusyCounter(reg prometheus.Registerer) prometheus.Counter {
-	return metric.With(reg).Counter("weir_origin_source_busy_total",
-		"Requests for on-demand channels that were refused because their account or host allows no further connection.")
-}
-
-func newEncoderBusyCounter(reg prometheus.Registerer) prometheus.Counter {
-	return metric.With(reg).Counter("weir_origin_encoder_busy_total",
-		"Requests for on-demand channels that were refused because encoder.capacity has no room to encode their source.")
-}
-
-// exportUnencryptable exports the number of channels that cannot be encrypted.
-func exportUnencryptable(reg prometheus.Registerer, count func() int) {
-	metric.With(reg).GaugeFunc("weir_origin_unencryptable_channels", "Running channels that are not served because they cannot be encrypted under their scheme.",
-		func() float64 { return float64(count()) })
-}
-
-// exportRemaining returns what exports who still depends on a draining edge.
-func exportRemaining(reg prometheus.Registerer) func(api.Remaining) {
-	gauges := metric.With(reg).GaugeVec("weir_edge_remaining_viewers", "Viewers who still depend on this edge while it drains, by the reason. Else 0.", "reason")
-	export := func(r api.Remaining) {
-		for _, some := range r.ByReason() {
-			gauges.WithLabelValues(some.Reason).Set(float64(some.Count))
-		}
-	}
-	export(api.Remaining{})
-	return export
-}
-
-// exportTooFar exports whether an edge has given up low latency.
-func exportTooFar(reg prometheus.Registerer, tooFar func() bool) {
-	metric.With(reg).GaugeFunc("weir_edge_too_far", "1 while new viewers get the steady form, because the path from the origins cannot carry low latency. Else 0.",
-		func() float64 {
-			if tooFar() {
-				return 1
-			}
-			return 0
-		})
-}
-
-func newMetrics(reg prometheus.Registerer, version string, s *state) *metrics {
+func newMetrics(reg prometheus.Registerer, version string, s *core.State) *metrics {
 	version = cmp.Or(version, "unknown")
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector())
@@ -92,9 +53,4 @@ func newStreamCounts(reg prometheus.Registerer) streamCounts {
 	all := metric.With(reg).CounterVec("weir_restart_streams_total",
 		"Streams of endless MPEG-TS that ran at the last restart, by result: continued, refused by this process, or ended by the former.", "result")
 	return streamCounts{all.WithLabelValues("continued"), all.WithLabelValues("refused"), all.WithLabelValues("ended")}
-}
-
-// tentativeMetrics returns the registerer for a part that may be discarded or replaced while the node runs.
-func tentativeMetrics(reg prometheus.Registerer) *metric.Tentative {
-	return &metric.Tentative{Registerer: reg}
 }

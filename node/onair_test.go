@@ -29,7 +29,7 @@ func (s *pairSite) joinsFleet(database string, earlier []*pairSite, lines ...str
 	s.t.Helper()
 	s.operated(append(lines, "database: '"+database+"'", fmt.Sprintf("fleet: {name: origin%d, listen: 127.0.0.1:0}", len(earlier)))...)
 	for _, o := range append(earlier, s) {
-		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.parts().Others.EncryptionPeers()) == len(earlier) })
+		eventually(s.t, "the origins know each other", func() bool { return len(o.origin.Components().Others.EncryptionPeers()) == len(earlier) })
 	}
 }
 
@@ -74,7 +74,7 @@ func TestAFleetMakesOneSecret(t *testing.T) {
 	for _, s := range []*pairSite{a, b, c} {
 		eventually(t, "each origin has stored the secret", func() bool {
 			text, _ := os.ReadFile(filepath.Join(s.dir, "store", "drm.secret"))
-			return string(text) == a.origin.parts().Keys.Secret()+"\n"
+			return string(text) == a.origin.Components().Keys.Secret()+"\n"
 		})
 	}
 }
@@ -91,11 +91,11 @@ func TestAnOriginWithoutTheSecretGetsNoEncryptedChannel(t *testing.T) {
 	keyTags(t, a.Addrs().Viewers)
 	b.joinsFleet(database, []*pairSite{a})
 	eventually(t, "the fleet knows what the second origin lacks", func() bool {
-		return strings.Contains(fmt.Sprint(a.origin.parts().Others.Fleet.CanSpare("origin0")), "origin1 lacks the secret")
+		return strings.Contains(fmt.Sprint(a.origin.Components().Others.Fleet.CanSpare("origin0")), "origin1 lacks the secret")
 	})
 	for name, want := range map[string]string{"pay": "origin0", "free": "origin1"} {
 		pushClip(t, b.Addrs().Ingest, "", name)
-		if got := b.origin.parts().Others.Fleet.Placement(name).Origin; got != want {
+		if got := b.origin.Components().Others.Fleet.Placement(name).Origin; got != want {
 			t.Errorf("%s is on %s", name, got)
 		}
 	}
@@ -124,10 +124,10 @@ func TestAChannelLeavesAnOriginWhoseKeyServerFails(t *testing.T) {
 	a := join(true)
 	pushClip(t, a.Addrs().Ingest, "", "news")
 	pushClip(t, a.Addrs().Ingest, "", "free")
-	eventually(t, "the key server fails", a.origin.parts().Keys.LacksKeyServer)
+	eventually(t, "the key server fails", a.origin.Components().Keys.LacksKeyServer)
 	b := join(false, a)
-	eventually(t, "the encrypted channel moves", func() bool { return b.origin.parts().Others.Fleet.Placement("news").Origin == "origin1" })
-	if got := b.origin.parts().Others.Fleet.Placement("free").Origin; got != "origin0" {
+	eventually(t, "the encrypted channel moves", func() bool { return b.origin.Components().Others.Fleet.Placement("news").Origin == "origin1" })
+	if got := b.origin.Components().Others.Fleet.Placement("free").Origin; got != "origin0" {
 		t.Errorf("the clear channel is on %s", got)
 	}
 }
@@ -154,7 +154,7 @@ func TestEncryptionThatWouldEndAChannelIsRefused(t *testing.T) {
 		t.Errorf("the refusal is about %v", got)
 	}
 	s.wantScheme("/live/news", "none")
-	if got := s.origin.parts().Keys.Warnings(); got != nil {
+	if got := s.origin.Components().Keys.Warnings(); got != nil {
 		t.Errorf("a refusal leaves %q", got)
 	}
 	vendor.Away.Store(false)
@@ -203,15 +203,15 @@ func TestACodecThatNoNodeHasIsRefused(t *testing.T) {
 		if err := define(r, map[string]any{}); err != nil {
 			t.Fatal(err)
 		}
-		next := *r.origin.inForce().get()
+		next := *r.origin.InForce().Get()
 		next.Channels.Defaults.Codec = "hevc"
-		eventually(t, "hevc is refused as the default", func() bool { return r.origin.parts().Transcoder.CheckConfig(&next) != nil })
+		eventually(t, "hevc is refused as the default", func() bool { return r.origin.Components().Transcoder.CheckConfig(&next) != nil })
 		wantOffAir(t, define(r, map[string]any{"codec": "hevc"}), "FFmpeg without libx265")
 	}
 	second := run("ffmpeg", database)
-	eventually(t, "the fleet has the codec", func() bool { return first.origin.parts().Others.Fleet.CanEncode("news", "hevc") == nil })
+	eventually(t, "the fleet has the codec", func() bool { return first.origin.Components().Others.Fleet.CanEncode("news", "hevc") == nil })
 	if err := define(first, map[string]any{"codec": "hevc"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.parts().Others.Fleet.Encodes("news") })
+	eventually(t, "the channel moves to the origin that has it", func() bool { return second.origin.Components().Others.Fleet.Encodes("news") })
 }

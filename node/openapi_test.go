@@ -274,7 +274,7 @@ func (w walker) walkChannels() {
 }
 
 func (w walker) walkVideos() {
-	if _, err := w.node.origin.parts().Videos.Add(w.Context(), "sintel", fstest.MapFS{
+	if _, err := w.node.origin.Components().Videos.Add(w.Context(), "sintel", fstest.MapFS{
 		"index.m3u8": {Data: []byte("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1000\nvideo.m3u8\n")},
 		"video.m3u8": {Data: []byte("#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-KEY:METHOD=AES-128,URI=\"https://keys.example/1\"\n#EXTINF:4,\n0.ts\n#EXT-X-ENDLIST\n")},
 		"0.ts":       {Data: []byte("sixteen bytes, and sixteen more.")},
@@ -314,7 +314,7 @@ func (w walker) walkVideos() {
 }
 
 func (w walker) walkTraces() {
-	if _, err := w.node.origin.parts().Watermarks.Pictures(w.Context()); err != nil {
+	if _, err := w.node.origin.Components().Watermarks.Pictures(w.Context()); err != nil {
 		w.Fatal(err)
 	}
 	id := w.call(`POST traces {"file": "capture.ts", "size": 5, "subjects": ["ann"]}`)["id"]
@@ -370,7 +370,7 @@ func (w walker) walkStore() {
 	for _, id := range []string{"a", "b"} {
 		lost, err := json.Marshal(records.Record{Kind: "note", Key: id, Value: []byte("{}"), Version: time.Now().UnixMilli()})
 		if err == nil {
-			err = w.node.origin.parts().Records.Write(w.Context(), records.Change{Kind: records.ConflictKind, Key: id, Value: lost})
+			err = w.node.origin.Components().Records.Write(w.Context(), records.Change{Kind: records.ConflictKind, Key: id, Value: lost})
 		}
 		if err != nil {
 			w.Fatal(err)

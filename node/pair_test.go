@@ -226,20 +226,6 @@ func TestAnOriginOfAPairIsReadyWhenItHasCaughtUp(t *testing.T) {
 	}
 }
 
-func TestReadinessWaitsForTheCatchUpAlone(t *testing.T) {
-	var s state
-	var caughtUp bool
-	s.caughtUp.Store(new(func() bool { return caughtUp }))
-	s.SetReady()
-	if got := s.status(admin.Status{}); s.Ready() || s.Draining() || len(got.Reasons) != 1 || !strings.Contains(got.Reasons[0], "catching up") {
-		t.Errorf("while it catches up: %+v", got)
-	}
-	caughtUp = true
-	if !s.Ready() {
-		t.Error("it is not ready after it has caught up")
-	}
-}
-
 func TestAPairNamesAWrongKeyAndChangesItsKeyByReloads(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

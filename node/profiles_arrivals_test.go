@@ -159,7 +159,7 @@ func TestAFleetServesACrowdFromAFarDatabase(t *testing.T) {
 	both := profilesEdge(t, fleet[0])
 	both.Origins = append(both.Origins, "http://"+fleet[1].Addrs().Viewers)
 	tv := openApp(t, both, "")
-	eventually(t, "all subscribers", func() bool { return tv.edge.edge.parts().Subscribers.Len() == devices })
+	eventually(t, "all subscribers", func() bool { return tv.edge.edge.Components().Subscribers.Len() == devices })
 	appOf := func(i int) viewerApp { return viewerApp{t, tv.edge, subscriber.LinkPrefix + codeOf(i).Text()} }
 	crowd := func(act func(app viewerApp, title string) (want, got string)) {
 		var all sync.WaitGroup
@@ -177,7 +177,7 @@ func TestAFleetServesACrowdFromAFarDatabase(t *testing.T) {
 	})
 	eventually(t, "the changes", func() bool { return tv.edge.counter(t, "weir_edge_profiles_queued_bytes") == 0 })
 	tv = openApp(t, both, "") // the first edge would merge the reads with what it has stored
-	eventually(t, "all subscribers", func() bool { return tv.edge.edge.parts().Subscribers.Len() == devices })
+	eventually(t, "all subscribers", func() bool { return tv.edge.edge.Components().Subscribers.Len() == devices })
 	eventually(t, "reads at both origins", func() bool {
 		crowd(func(app viewerApp, title string) (string, string) { return title, app.call(mainMemory, "") })
 		time.Sleep(time.Second) // within the subscribers' rate
@@ -189,7 +189,7 @@ func TestAFleetServesACrowdFromAFarDatabase(t *testing.T) {
 	login := tv.gets("200", "login/code", "{}")
 	appOf(0).gets("200", "login/confirm", login)
 	tv.gets(`200 {"link":"`+appOf(0).link, "login/poll", login)
-	if got := fmt.Sprint(tv.edge.edge.parts().Profiles.Warnings()); !strings.Contains(got, "profiles cannot be read") {
+	if got := fmt.Sprint(tv.edge.edge.Components().Profiles.Warnings()); !strings.Contains(got, "profiles cannot be read") {
 		t.Error("the edge warns of", got)
 	}
 }

@@ -103,7 +103,9 @@ func profilesEdge(t *testing.T, o operator) *config.Edge {
 func openApp(t *testing.T, c *config.Edge, link string) viewerApp {
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	e := startEdge(t, c)
-	eventually(t, "the subscribers", func() bool { return !e.edge.parts().Subscribers.Missing() && e.edge.parts().Subscribers.Len() > 0 })
+	eventually(t, "the subscribers", func() bool {
+		return !e.edge.Components().Subscribers.Missing() && e.edge.Components().Subscribers.Len() > 0
+	})
 	return viewerApp{t, e, link}
 }
 
@@ -195,7 +197,7 @@ func TestAChildWatchesWithinTheLimitAndLeavesByThePIN(t *testing.T) {
 	tom := parent.lastProfile("profiles", `{"name":"Tom","age_limit":12}`)
 	child := openApp(t, profilesEdge(t, o), tom.Link)
 	eventually(t, "the lineup and the rights", func() bool {
-		l := child.edge.edge.parts().Edge.Lineup()
+		l := child.edge.edge.Components().Edge.Lineup()
 		return l != nil && len(l.Channels) == 5 && strings.HasPrefix(viewerApp{t, child.edge, ""}.get("/live/promo/index.m3u8"), "200")
 	})
 	sees := func(link, want string) {
@@ -295,7 +297,7 @@ func TestATelevisionLogsInThroughOtherEdges(t *testing.T) {
 			}
 			if by == "cluster" {
 				for _, tv := range tvs {
-					eventually(t, "the cluster", func() bool { return tv.edge.core.seat.Alive() == 3 })
+					eventually(t, "the cluster", func() bool { return tv.edge.core.Seat.Alive() == 3 })
 				}
 				o.end(t)
 			}

@@ -55,7 +55,7 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	cfg.Ingest.Publishers = []config.Publisher{{Name: "van", Secret: "van-secret", Channels: []string{"*"}}}
 	o, ctx := newOperator(t, cfg), t.Context()
 	secret := o.issues("studio", "news")
-	inForce := o.origin.parts().Publishers.All()
+	inForce := o.origin.Components().Publishers.All()
 	digest := inForce[slices.IndexFunc(inForce, func(p origin.Publisher) bool { return p.Name == "studio" })].Digest
 	if !o.admits(secret, "news") || !o.admits("van-secret", "news") || o.admits(secret, "sport") || o.admits(digest, "news") {
 		t.Error("the wrong keys are admitted")

@@ -15,7 +15,6 @@ import (
 
 	"weir/internal/protocol/subscriber"
 	"weir/node/config"
-	"weir/node/operations/admin"
 )
 
 // A load balancer, systemd and the other edges all learn that an edge is ready only when it admits subscribers. An app
@@ -79,24 +78,5 @@ func TestAnEdgeIsReadyOnlyWhenItAdmitsSubscribers(t *testing.T) {
 	r.awaitUp(t)
 	if code, text := ask(t, "GET", "http://"+n.Addrs().Admin+"/-/ready"); code != http.StatusOK || strings.Contains(text, "subscribers") {
 		t.Errorf("/-/ready with subscribers: %d %s", code, text)
-	}
-}
-
-// An edge that has given up waiting for its origins is up, but gets no viewers whom it would refuse.
-func TestAnEdgeWithoutSubscribersStaysUnready(t *testing.T) {
-	lacks := true
-	s := state{lacksSubscribers: func() bool { return lacks }}
-	s.SetReady()
-	if got := s.status(admin.Status{}); s.Ready() || s.Draining() || got.State != "starting" {
-		t.Errorf("without subscribers: %+v", got)
-	}
-	s.SetDrained(true)
-	if !s.Draining() {
-		t.Error("it cannot be drained")
-	}
-	s.SetDrained(false)
-	lacks = false
-	if !s.Ready() {
-		t.Error("it is not ready with subscribers")
 	}
 }

@@ -44,22 +44,22 @@ func TestFailedReloadChangesNothing(t *testing.T) {
 		c.Origins = []string{"http://127.0.0.1:2"}
 		c.Tokens.Keys = []config.TokenKey{key}
 	})
-	if err := e.edge.parts().PeerPort().Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
+	if err := e.edge.Components().PeerPort().Shutdown(context.Background()); err != nil { // it cannot be duplicated any more
 		t.Fatal(err)
 	}
 	if _, err := e.Reload(); err == nil {
 		t.Fatal("applied")
 	}
-	if got := e.edge.parts().Origins()[0].Name; got != media {
+	if got := e.edge.Components().Origins()[0].Name; got != media {
 		t.Error("the origins changed:", got)
 	}
-	if e.edge.parts().Verifier.On() || e.edge.parts().Verifier.Source().Load() != nil {
+	if e.edge.Components().Verifier.On() || e.edge.Components().Verifier.Source().Load() != nil {
 		t.Error("the token keys changed")
 	}
 	if !get() {
 		t.Error("the viewers' listener changed: it closed an idle connection")
 	}
-	if e.edge.inForce().get() != cfg {
+	if e.edge.InForce().Get() != cfg {
 		t.Error("the config changed")
 	}
 }

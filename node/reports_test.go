@@ -63,7 +63,7 @@ func TestAnEdgeLearnsOfPastProblemsFromAnOriginThatHasRestarted(t *testing.T) {
 	o.Store.Dir, o.Subscribers.Secret = t.TempDir(), pairKey
 	hasRain := func(n *running) func() bool {
 		return func() bool {
-			all, err := n.core.pastProblems(t.Context(), began, time.Now())
+			all, err := n.core.PastProblems(t.Context(), began, time.Now())
 			return err == nil && slices.ContainsFunc(all, func(p api.ReportProblem) bool {
 				return p.Code == "source_failing" && p.Kind == api.OfMachine && p.Subject != "" && p.Text == "rain"
 			})
@@ -80,7 +80,7 @@ func TestAnEdgeLearnsOfPastProblemsFromAnOriginThatHasRestarted(t *testing.T) {
 	c.OriginKey, c.Subscribers.Secret, c.Cluster.StateDir = firstPullKey, pairKey, t.TempDir()
 	edge := startEdge(t, c)
 	eventually(t, "the problem at the edge", hasRain(edge))
-	r, err := edge.edge.parts().Report().Report(t.Context(), nil)
+	r, err := edge.edge.Components().Report().Report(t.Context(), nil)
 	if err != nil || len(r.Problems) == 0 || r.Generated {
 		t.Errorf("the report is %+v: %v", r, err)
 	}
@@ -157,7 +157,7 @@ func TestReplacedSecretsAreNoDifference(t *testing.T) {
 	c.OriginKey, c.Tokens.Keys, c.Subscribers.Secret = first.OriginKey, first.Tokens.Keys, first.Subscribers.Secret
 	c.Cluster.Secret, c.Cluster.Join, c.Cluster.StateDir = first.Cluster.Secret, []string{serve.Addrs().Gossip}, t.TempDir()
 	startEdge(t, c)
-	eventually(t, "a cluster of two", func() bool { return len(serve.core.reports.neighbours()) == 1 })
+	eventually(t, "a cluster of two", func() bool { return len(serve.core.Reports.Neighbours()) == 1 })
 	for _, kind := range []string{"links", "subscribers", "pull"} {
 		walker{t, serve, first.Admin.Token}.call("POST secrets/%s/replace {}", kind)
 	}

@@ -34,7 +34,7 @@ func (n *Node) inheritStreams(counts streamCounts) {
 	for _, item := range n.restart.store.Take(endedStreamsItem) {
 		var ended uint32
 		if err := json.Unmarshal(item.State, &ended); err != nil {
-			n.core.log.Warn("cannot read how many streams the restart has ended", "error", err)
+			n.core.Log.Warn("cannot read how many streams the restart has ended", "error", err)
 		}
 		counts.ended.Add(float64(ended))
 		n.inheritedStreams.ended += int(ended)
@@ -46,7 +46,7 @@ func (n *Node) inheritStreams(counts streamCounts) {
 			return
 		}
 		counts.refused.Inc()
-		quiet.Any("stream").Warn(n.core.log, "a stream of MPEG-TS cannot go on after the restart", "error", err)
+		quiet.Any("stream").Warn(n.core.Log, "a stream of MPEG-TS cannot go on after the restart", "error", err)
 	}
 	var inherited []wire.Suspended
 	for _, item := range n.restart.store.Take(streamItem) {
@@ -59,11 +59,11 @@ func (n *Node) inheritStreams(counts streamCounts) {
 		inherited = append(inherited, s)
 	}
 	n.inheritedStreams.kept = len(inherited)
-	n.core.carried = wire.NewStreams(inherited, resumed)
+	n.core.Carried = wire.NewStreams(inherited, resumed)
 	if len(inherited) > 0 {
-		n.core.life.background("inherited streams", func(ctx context.Context) error {
+		n.core.Life.Background("inherited streams", func(ctx context.Context) error {
 			backoff.Sleep(ctx, takeStreamsWithin)
-			n.core.carried.Close()
+			n.core.Carried.Close()
 			return nil
 		})
 	}
@@ -78,13 +78,13 @@ var errUnreadableStream = errors.New("this release cannot read its state")
 
 // keepStreams leaves the streams of endless MPEG-TS to the next process, as far as they have no TLS.
 func (n *Node) keepStreams() {
-	running := n.core.state.endless.Running()
+	running := n.core.State.Endless.Running()
 	if running == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), suspendWithin)
 	defer cancel()
-	suspended := n.core.carried.Suspend(ctx)
+	suspended := n.core.Carried.Suspend(ctx)
 	kept := min(len(suspended), maxKeptStreams)
 	err := n.putStreams(suspended[:kept], max(running-kept, 0))
 	for _, s := range suspended {
@@ -92,11 +92,11 @@ func (n *Node) keepStreams() {
 	}
 	switch {
 	case err != nil:
-		n.core.log.Error("the restart ends streams of MPEG-TS", "ended", running, "error", err)
+		n.core.Log.Error("the restart ends streams of MPEG-TS", "ended", running, "error", err)
 	case running > kept:
-		n.core.log.Warn("the restart keeps only some streams of MPEG-TS: those over HTTPS cannot go on", "streams", kept, "ended", running-kept)
+		n.core.Log.Warn("the restart keeps only some streams of MPEG-TS: those over HTTPS cannot go on", "streams", kept, "ended", running-kept)
 	default:
-		n.core.log.Info("the streams of MPEG-TS go on after the restart", "streams", kept)
+		n.core.Log.Info("the streams of MPEG-TS go on after the restart", "streams", kept)
 	}
 }
 

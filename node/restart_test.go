@@ -91,7 +91,7 @@ func TestAnEdgeWithoutADirectoryReliesOnAnother(t *testing.T) {
 	dir := t.TempDir()
 	first := join(dir)
 	second := join("", first.Addrs().Gossip)
-	eventually(t, "they find each other", func() bool { return first.core.seat.Alive() == 2 })
+	eventually(t, "they find each other", func() bool { return first.core.Seat.Alive() == 2 })
 	revokeBy(t, first, `{"subject": "ann", "wait": 60}`)
 	if text, err := os.ReadFile(filepath.Join(dir, "revoked.json")); !strings.Contains(string(text), `"ann"`) {
 		t.Errorf("not saved when the response came: %v %s", err, text)

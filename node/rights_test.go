@@ -101,7 +101,7 @@ func TestWhatWasRemovedKeepsItsLimit(t *testing.T) {
 	limitedByNews("videos", "bulletin")
 
 	eventually(t, "the input is noted", func() bool {
-		r, _ := s.origin.parts().Records.Get(t.Context(), "inputs", "/live/copy")
+		r, _ := s.origin.Components().Records.Get(t.Context(), "inputs", "/live/copy")
 		return r.Value != nil
 	})
 	s.halt()

@@ -175,7 +175,7 @@ func TestTheConfigFileWinsOverAScheduleOfTheAPI(t *testing.T) {
 	if c, err := s.Schedule(t.Context(), "cinema"); err != nil || c.Source != api.SourceFile || c.Schedule[0] != "spring" || !warns() {
 		t.Errorf("the channel is %+v, %v; warning: %v", c, err, warns())
 	}
-	if err := s.RemoveSchedule(t.Context(), "cinema"); err != nil || warns() || !s.origin.parts().Schedules.Has("cinema") {
+	if err := s.RemoveSchedule(t.Context(), "cinema"); err != nil || warns() || !s.origin.Components().Schedules.Has("cinema") {
 		t.Errorf("the removal of the hidden schedule: %v; warning: %v", err, warns())
 	}
 }

@@ -54,7 +54,7 @@ func TestALaterSnapshotShowsTheSuspensionBeforeARemoval(t *testing.T) {
 	id := o.makesSnapshot()
 	o.sends(`PATCH subscribers/ann {"suspended": true}`)
 	o.makesSnapshot()
-	store := o.origin.parts().Records
+	store := o.origin.Components().Records
 	ann, err := store.Get(t.Context(), "subscriber", "ann")
 	if err == nil {
 		err = store.Write(t.Context(), records.Change{Kind: ann.Kind, Key: ann.Key, Replaces: ann.Version, ByField: true})

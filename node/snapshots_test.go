@@ -71,8 +71,8 @@ func undoesAt(a, b operator) {
 		"DELETE channels/news", `PATCH settings {"set": {"brand.name": "Oops", "player.latency": "steady"}}`)
 	eventually(t, "the end of the link", func() bool { return !strings.HasPrefix(tv.call("profiles", ""), "200") })
 	eventually(t, "the end of the profiles", func() bool {
-		rows, _, err := a.origin.parts().Profiles.Table().Scan(t.Context(), "", true)
-		others, _, _ := b.origin.parts().Profiles.Table().Scan(t.Context(), "", true)
+		rows, _, err := a.origin.Components().Profiles.Table().Scan(t.Context(), "", true)
+		others, _, _ := b.origin.Components().Profiles.Table().Scan(t.Context(), "", true)
 		isProfile := func(r records.Row) bool { return !strings.HasPrefix(r.Key, "last /") } // those rows have everybody's last playbacks
 		return err == nil && !slices.ContainsFunc(append(rows, others...), isProfile)
 	})
@@ -222,8 +222,8 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	o := newOperator(t, profilesOrigin(t))
 	var since time.Time
 	publishes := func() bool {
-		s, err := o.origin.parts().Origin.Stream("news")
-		return err == nil && s.State == origin.StateLive && s.LastPush.After(since) && !o.origin.parts().Added.IsStopped("news")
+		s, err := o.origin.Components().Origin.Stream("news")
+		return err == nil && s.State == origin.StateLive && s.LastPush.After(since) && !o.origin.Components().Added.IsStopped("news")
 	}
 	o.sends(`PUT channels/news/encoder {"input": "test", "ladder": ["144p"]}`)
 	eventually(t, "the channel", publishes)
@@ -235,7 +235,7 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 
 	fate := func(channel, want string) { // as an alert tells it
 		t.Helper()
-		if got := status.Fate(t.Context(), o.core.ownClient(), channel); got != want {
+		if got := status.Fate(t.Context(), o.core.OwnClient(), channel); got != want {
 			t.Errorf("the fate of %s is %q, want %q", channel, got, want)
 		}
 	}
@@ -244,7 +244,7 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 	o.sends("DELETE channels/news?confirm=true")
 	fate("news", "deleted")
 	o.restores(id, api.SnapshotRestore{All: []string{"channels"}}, "1 0 0")
-	if s, err := o.origin.parts().Origin.Stream("news"); err == nil && s.State == origin.StateRemoved {
+	if s, err := o.origin.Components().Origin.Stream("news"); err == nil && s.State == origin.StateRemoved {
 		t.Error("the restored channel is still deleted")
 	}
 	since = time.Now()
@@ -255,7 +255,7 @@ func TestARestoredChannelIsOnAirAgain(t *testing.T) {
 func TestARestoreStartsAnEncoderThatHasSeenItsRecordEarly(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t, profilesOrigin(t))
-	live := o.origin.parts()
+	live := o.origin.Components()
 	o.sends(`PUT channels/c/encoder {"input": "publish"}`)
 	o.findsFFmpeg()
 	resp, err := live.Origin.LocalIngest().Serve(t.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/c/0.vtt", Body: strings.NewReader("WEBVTT\n")})
@@ -267,7 +267,7 @@ func TestARestoreStartsAnEncoderThatHasSeenItsRecordEarly(t *testing.T) {
 	if err := live.Transcoder.SetOnAir("c", true); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.origin.parts().FollowChannels(t.Context(), []string{"c"}); err != nil {
+	if err := o.origin.Components().FollowChannels(t.Context(), []string{"c"}); err != nil {
 		t.Fatal(err)
 	}
 	if s, ok := live.Transcoder.Status("c"); !ok || s.State == encoder.Stopped {
@@ -286,7 +286,7 @@ func TestAnImportedChannelReturnsToItsSource(t *testing.T) {
 	id := o.makesSnapshot()
 	o.sends("DELETE channels/day-one")
 	eventually(t, "the source's note of the removal", func() bool {
-		member, err := o.origin.parts().Records.Get(t.Context(), "source", "partner/day-one")
+		member, err := o.origin.Components().Records.Get(t.Context(), "source", "partner/day-one")
 		return err == nil && bytes.Contains(member.Value, []byte(`"deleted"`))
 	})
 	if done := o.restores(id, api.SnapshotRestore{All: []string{"channels"}, Missing: true}, "1 0 0"); !slices.Contains(done.Notes, api.LinksStayRevoked) {
@@ -306,7 +306,7 @@ func TestAChannelIsRestoredByField(t *testing.T) {
 	id := o.makesSnapshot()
 	o.sends(`PUT channels/news/encoder {"input": "test", "ladder": ["144p"], "on_air": false}`)
 	o.restores(id, api.SnapshotRestore{Channels: []string{"news"}}, "0 1 0")
-	now, err := o.origin.parts().Records.Get(t.Context(), "channel", "news")
+	now, err := o.origin.Components().Records.Get(t.Context(), "channel", "news")
 	if err != nil || now.StampOf("ladder") != now.Stamp() || now.StampOf("input") == now.Stamp() {
 		t.Errorf("%+v, %v", now, err)
 	}

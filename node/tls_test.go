@@ -173,7 +173,7 @@ func TestCertificatesAreRenewedWhileServing(t *testing.T) {
 		defer c.Close()
 		return c.ConnectionState().PeerCertificates[0]
 	}
-	certs := e.edge.parts().Viewers.certificates // what Run does every 30 seconds is done at once
+	certs := e.edge.Components().Viewers.Certificates // what Run does every 30 seconds is done at once
 	// A renewal that is half done: the certificate is new and its key is not yet.
 	oldKey, err := os.ReadFile(cfg.TLS.KeyFile)
 	if err != nil {

@@ -48,7 +48,7 @@ func (o operator) sees(want string) {
 // findsFFmpeg waits until the encoder runs the channels.
 func (o operator) findsFFmpeg() {
 	o.t.Helper()
-	eventually(o.t, "FFmpeg is found", func() bool { return o.origin.parts().Transcoder.Encoder() != nil })
+	eventually(o.t, "FFmpeg is found", func() bool { return o.origin.Components().Transcoder.Encoder() != nil })
 }
 
 // does changes the channel, and checks the states in the response.

@@ -17,12 +17,12 @@ func TestTheKeyForWatermarksOutlastsARestoreAndIsInSnapshots(t *testing.T) {
 	cfg, ctx := profilesOrigin(t), t.Context()
 	o := newOperator(t, cfg)
 	before := o.makesSnapshot()
-	key, err := o.origin.parts().Watermarks.Pictures(ctx)
+	key, err := o.origin.Components().Watermarks.Pictures(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.restores(before, api.SnapshotRestore{All: []string{"subscribers", "packages", "channels", "settings"}, Overwrite: true}, "0 0 0")
-	if now, err := o.origin.parts().Watermarks.All(ctx); len(now) != 1 || now[0].Pictures != key {
+	if now, err := o.origin.Components().Watermarks.All(ctx); len(now) != 1 || now[0].Pictures != key {
 		t.Errorf("an older snapshot has changed the key: %v", err)
 	}
 	files, _ := filepath.Glob(filepath.Join(cfg.Store.Dir, backup.SnapshotsDir, "*"+o.makesSnapshot()+"*"))

@@ -29,7 +29,7 @@ var notShown = []string{
 	// the commands themselves, and their descriptions
 	"cmd/", "bench/", "ui/", "internal/protocol/api/operations.go", "internal/protocol/api/client.go",
 	// what a node says before it runs, or only to a command
-	"node/system/statedir/", "node/config/load.go", "node/config/problem.go", "node/admin.go", "origin/backup/", "node/control/secrets/replace.go", "node/operations/storemove/former.go",
+	"node/system/statedir/", "node/config/load.go", "node/config/problem.go", "node/internal/assembly/core/admin.go", "origin/backup/", "node/control/secrets/replace.go", "node/operations/storemove/former.go",
 	// what only weir join and weir machines address say
 	"node/control/membership/service.go", "node/control/membership/clone.go",
 	"node/control/membership/join.go", "node/control/membership/admit.go", "node/control/membership/machine.go", "node/control/membership/zone.go",

@@ -78,7 +78,7 @@ var nodeGroups = []string{"titles", "viewers", "operations", "control", "system"
 
 func groupedNode(t *tree) []string {
 	outer := grouped(t, "node", append([]string{"config", "internal"}, nodeGroups...))
-	return append(outer, grouped(t, "node/internal", nodeGroups)...)
+	return append(outer, grouped(t, "node/internal", append([]string{"assembly"}, nodeGroups...))...)
 }
 
 func groupedOrigin(t *tree) []string { return grouped(t, "origin/internal", originGroups) }

@@ -19,15 +19,15 @@ var dialers = strings.Fields(`net.Dial net.DialTimeout net.DialTCP net.DialUDP n
 
 // staysInside has the files that use such a name, and reach nothing outside by it.
 var staysInside = map[string]string{
-	"encoder/input/ipv6.go":                    "it passes a listener's packets on to FFmpeg",
-	"internal/transport/hostaddr/cards.go":     "it asks the system for a route, and sends nothing",
-	"internal/transport/hostaddr/roundtrip.go": "its caller has the dialer",
-	"node/fleet.go":                            "it asks the system for a route, and sends nothing",
-	"node/system/listen/sockets.go":            "it listens",
-	"node/system/localauth/localauth.go":       "commands call their node by it",
-	"node/system/localauth/notice.go":          "commands call their node by it",
-	"node/system/localauth/restart.go":         "commands call their node by it",
-	"node/control/membership/ports.go":         "it tries whether a port is free",
+	"encoder/input/ipv6.go":                         "it passes a listener's packets on to FFmpeg",
+	"internal/transport/hostaddr/cards.go":          "it asks the system for a route, and sends nothing",
+	"internal/transport/hostaddr/roundtrip.go":      "its caller has the dialer",
+	"node/internal/assembly/fleetnode/fleetnode.go": "it asks the system for a route, and sends nothing",
+	"node/system/listen/sockets.go":                 "it listens",
+	"node/system/localauth/localauth.go":            "commands call their node by it",
+	"node/system/localauth/notice.go":               "commands call their node by it",
+	"node/system/localauth/restart.go":              "commands call their node by it",
+	"node/control/membership/ports.go":              "it tries whether a port is free",
 }
 
 // trialCopies complains of code in a node that could connect to something although the node is a trial copy. It cannot see
@@ -46,7 +46,7 @@ func trialCopies(t *tree) (out []string) {
 		ast.Inspect(f.syntax, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.SelectorExpr:
-				if name := types.ExprString(n); slices.Contains(dialers, name) && (!asks[f.dir] || f.dir == "node") { // node has many parts
+				if name := types.ExprString(n); slices.Contains(dialers, name) && (!asks[f.dir] || within(f.dir, "node/internal/assembly")) { // an assembly has many parts
 					out = append(out, t.at(n.Pos(), "%s would connect in a trial copy: dial by package dns, or ask package outside first", name))
 				}
 			case *ast.CompositeLit:

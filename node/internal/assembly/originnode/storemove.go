@@ -1,0 +1,41 @@
+package originnode
+
+import (
+	"context"
+
+	"weir/internal/storage/records"
+	"weir/internal/transport/web"
+	"weir/node/config"
+	"weir/node/operations/admin"
+	"weir/node/operations/storemove"
+)
+
+// newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
+func (b *Part) newMover(cfg *config.Origin) *storemove.Mover {
+	r, peer := b.records, b.others.Peer
+	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: b.State.Ready, Covered: b.channels.transcoder.PeerCanContinue,
+		Log:     b.Log,
+		ID:      func() string { return r.database.ID() },
+		Export:  func(ctx context.Context) (*records.Export, error) { return storemove.Embedded(ctx, cfg, false) },
+		Prepare: b.o.PrepareRestart,
+		Restart: b.Membership.Outdated,
+		Service: func() storemove.Service {
+			if b.Member == nil {
+				return nil
+			}
+			return b.Member.Service
+		},
+		Peer: func() web.Handler {
+			if !peer.IsPaired() {
+				return nil
+			}
+			return peer
+		}})
+}
+
+// serveMover lets operators start that move.
+func serveMover(env *originEnv, m *storemove.Mover) {
+	env.route(admin.StoreMoveRoutes(m)...)
+	env.warnOf(m.Warnings)
+	env.life.Background("move into a database", m.Run)
+}
