@@ -453,7 +453,7 @@ func acmeChangeOfCA(t *testing.T) {
 	file := write(t, filepath.Join(dir, "eab.key"), key+"=\r\n")
 	reload(func(c *config.Edge) { c.TLS = next.config(dir, ", eab_key_id: kid-1, eab_key_file: "+file).TLS })
 	next.shared(nil, e)
-	if strings.Contains(e.log.String(), key) || strings.Contains(string(e.edge.InForce().Get().Effective()), key) {
+	if strings.Contains(e.log.String(), key) || strings.Contains(string(e.edge.Config().Get().Effective()), key) {
 		t.Error("the binding's key is shown")
 	}
 }

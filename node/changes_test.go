@@ -182,9 +182,9 @@ func TestTheCatalogueTakesAChangeOfAllChannelsBitByBit(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts.Catalog.TakeChanges()
-	next := *o.origin.InForce().Get()
+	next := *o.origin.Config().Get()
 	next.Channels.Defaults.Description = "New"
-	o.origin.InForce().Start(&next)
+	o.origin.Config().Start(&next)
 
 	listing, _ := parts.Catalog.Listings() // it shows later changes, and does not look for them
 	lacking := func() int {

@@ -62,7 +62,7 @@ func TestThePairsKeyIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range []*pairSite{a, b} {
-		eventually(t, "the end of the former key", func() bool { return !strings.Contains(fmt.Sprint(s.origin.InForce().Get().Peer.Keys), pairKey) })
+		eventually(t, "the end of the former key", func() bool { return !strings.Contains(fmt.Sprint(s.origin.Config().Get().Peer.Keys), pairKey) })
 	}
 	b.halt()
 	b.startWithStore("") // which writes the former key back to its file

@@ -211,7 +211,7 @@ func TestOnlyOperatorsSeeThePasswordOfAnEPG(t *testing.T) {
 	d.set(n, fmt.Sprintf(`"catalog.guide": "%s/a?password=lemon\r\n%[1]s/a?password=melon", "player.latency": "steady"`, epg))
 	var announced string
 	eventually(t, "the settings to be in the directory", func() bool {
-		_, announced = ask(t, "GET", "http://"+n.Addrs().Origin+directory.Path, asEdgeWith(n.origin.InForce().Get().Subscribers.Secret)...)
+		_, announced = ask(t, "GET", "http://"+n.Addrs().Origin+directory.Path, asEdgeWith(n.origin.Config().Get().Subscribers.Secret)...)
 		return strings.Contains(announced, "steady")
 	})
 	if d.shows(n, api.SettingsPath, "melon") || d.shows(n, api.ChangesPath, "melon") || strings.Contains(announced+n.log.String(), "melon") {

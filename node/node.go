@@ -1,4 +1,5 @@
-// Package node assembles an origin or an edge from its config, and runs it.
+// Package node starts, reloads, restarts and stops a node: an origin, an edge, both of them, or an encoder. The packages in
+// internal/assembly make each of those from its config.
 //
 // It promises that a node starts as a whole or not at all, that it says where
 // it listens and why it is not ready, that a reload applies the keys that can
@@ -127,7 +128,7 @@ func newNode[C config.Origin | config.Edge | config.Serve](o *Options[C]) (*Node
 // Addrs returns where the node listens: the real ports, where the config says
 // port 0. The listeners are open from New on and served by Run; the address of
 // gossip is known once the node is Up.
-func (n *Node) Addrs() Addrs { return n.core.Listening() }
+func (n *Node) Addrs() Addrs { return n.core.CurrentAddrs() }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.core.Name }
@@ -181,9 +182,9 @@ func (n *Node) stopWithin() time.Duration {
 // serve returns when the node is to stop: nil because ctx is done, else because a part failed.
 func (n *Node) serve(ctx context.Context) (failure error) {
 	if c := n.core.Seat.Cluster(); c != nil {
-		n.core.Awaited = append(n.core.Awaited, c.Up())
+		n.core.ReadyAfter = append(n.core.ReadyAfter, c.Up())
 	}
-	for _, event := range n.core.Awaited {
+	for _, event := range n.core.ReadyAfter {
 		if failure == nil {
 			failure = n.await(ctx, event)
 		}

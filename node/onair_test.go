@@ -203,7 +203,7 @@ func TestACodecThatNoNodeHasIsRefused(t *testing.T) {
 		if err := define(r, map[string]any{}); err != nil {
 			t.Fatal(err)
 		}
-		next := *r.origin.InForce().Get()
+		next := *r.origin.Config().Get()
 		next.Channels.Defaults.Codec = "hevc"
 		eventually(t, "hevc is refused as the default", func() bool { return r.origin.Components().Transcoder.CheckConfig(&next) != nil })
 		wantOffAir(t, define(r, map[string]any{"codec": "hevc"}), "FFmpeg without libx265")

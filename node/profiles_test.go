@@ -170,7 +170,7 @@ func TestAProfileFollowsItsSubscriberAndEndsWithThem(t *testing.T) {
 	}
 	phone.awaits(mainMemory, `200 {"now"`)
 	eventually(t, "the deletion", func() bool {
-		rows := storedProfiles(t, config.TableFile(c, records.ProfilesFile))
+		rows := storedProfiles(t, c.TableFile(records.ProfilesFile))
 		return !strings.Contains(rows, "ann") && strings.Contains(rows, "bunny")
 	})
 }

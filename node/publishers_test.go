@@ -63,7 +63,7 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	o.admits("none", secret)                                                                        // an encoder has the secret in the channel's place
 	logged := regexp.MustCompile(`level=DEBUG msg=request .*`).ReplaceAllString(o.log.String(), "") // those have the path as it was sent
 	list, err := o.Publishers(ctx)
-	stored, _ := os.ReadFile(config.RecordsFile(cfg))
+	stored, _ := os.ReadFile(cfg.RecordsFile())
 	if err != nil || len(list.Publishers) != 2 || list.Publishers[0].Source+list.Publishers[1].Source != "apifile" {
 		t.Errorf("%+v, %v", list, err)
 	}

@@ -59,7 +59,7 @@ func TestFailedReloadChangesNothing(t *testing.T) {
 	if !get() {
 		t.Error("the viewers' listener changed: it closed an idle connection")
 	}
-	if e.edge.InForce().Get() != cfg {
+	if e.edge.Config().Get() != cfg {
 		t.Error("the config changed")
 	}
 }

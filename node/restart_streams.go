@@ -59,11 +59,11 @@ func (n *Node) inheritStreams(counts streamCounts) {
 		inherited = append(inherited, s)
 	}
 	n.inheritedStreams.kept = len(inherited)
-	n.core.Carried = wire.NewStreams(inherited, resumed)
+	n.core.TSStreams = wire.NewStreams(inherited, resumed)
 	if len(inherited) > 0 {
 		n.core.Life.Background("inherited streams", func(ctx context.Context) error {
 			backoff.Sleep(ctx, takeStreamsWithin)
-			n.core.Carried.Close()
+			n.core.TSStreams.Close()
 			return nil
 		})
 	}
@@ -84,7 +84,7 @@ func (n *Node) keepStreams() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), suspendWithin)
 	defer cancel()
-	suspended := n.core.Carried.Suspend(ctx)
+	suspended := n.core.TSStreams.Suspend(ctx)
 	kept := min(len(suspended), maxKeptStreams)
 	err := n.putStreams(suspended[:kept], max(running-kept, 0))
 	for _, s := range suspended {

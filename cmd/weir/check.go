@@ -154,7 +154,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
 				err = o.CheckOpen()
 				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir).Texts(), backupWarnings(o))
-				if o.Subscribers.On() && !o.InFleet() && config.RecordsFile(o) == "" {
+				if o.Subscribers.On() && !o.InFleet() && o.RecordsFile() == "" {
 					warn = append(warn, "subscribers.secret_file: this origin has nowhere to keep subscribers, and refuses to add any: set store.dir")
 				}
 			}
@@ -224,7 +224,7 @@ func bucketWarnings(c *config.S3) []string {
 	if !c.On() {
 		return nil
 	}
-	if _, err := config.NewBucket(c, nil, nil); err != nil {
+	if _, err := c.NewBucket(nil, nil); err != nil {
 		return []string{err.Error()}
 	}
 	return nil
@@ -246,7 +246,7 @@ const bucketWorks = "%s: can be listed, written, read and deleted from, with the
 
 func checkStoreBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
 	var credentials string
-	bucket, err := config.NewBucket(c, nil, nil)
+	bucket, err := c.NewBucket(nil, nil)
 	if err == nil {
 		defer bucket.Close()
 		credentials, err = bucket.Check(ctx)

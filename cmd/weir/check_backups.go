@@ -49,7 +49,7 @@ func placeWarnings(c *config.Origin) []string {
 func checkBackupBucket(ctx context.Context, e env, file string, c *config.S3) (ok bool) {
 	var credentials string
 	var kept error
-	bucket, err := config.NewBucket(c, nil, nil)
+	bucket, err := c.NewBucket(nil, nil)
 	if err == nil {
 		defer bucket.Close()
 		credentials, kept, err = bucket.CheckPurge(ctx)

@@ -29,7 +29,7 @@ func checkContentKeys(ctx context.Context, e env, file string, nodeArgs []string
 	if cfg.Access.Mode == config.AccessOpen && !hasPullKey && !cfg.DRM.Public {
 		fmt.Fprintf(e.err, "warning: %s: access.mode is open, so only edges on this machine receive the keys of encrypted titles: use pull-key, cidr or mtls\n", file)
 	}
-	secret := cfg.KeySettings(config.RecordsFile(cfg)).Secret.Name
+	secret := cfg.KeySettings(cfg.RecordsFile()).Secret.Name
 	if info, err := os.Stat(secret); err == nil && info.Mode().Perm()&0o007 != 0 {
 		fmt.Fprintf(e.err, "warning: %s: %s holds a secret and all users of this machine may read it: chmod o-rwx %[2]s\n", file, secret)
 	} else if errors.Is(err, fs.ErrPermission) {

@@ -65,7 +65,8 @@ func (c *Origin) UnmetNeeds(tools *ffmpeg.Tools) (unmet []Need) {
 	return unmet
 }
 
-func HasFFmpeg(cfg *Origin) bool {
-	_, err := exec.LookPath(cfg.Encoder.FFmpeg)
+// HasFFmpeg reports whether this machine has the program of encoder.ffmpeg.
+func (c *Origin) HasFFmpeg() bool {
+	_, err := exec.LookPath(c.Encoder.FFmpeg)
 	return err == nil
 }

@@ -7,35 +7,35 @@ import (
 )
 
 // RecordsFile returns where an origin with this config keeps its records; "": in memory.
-func RecordsFile(cfg *Origin) string {
+func (c *Origin) RecordsFile() string {
 	switch {
-	case cfg.Store.Dir != "":
-		return filepath.Join(cfg.Store.Dir, "records.db")
-	case cfg.ChannelsFile(false) != "":
-		return cfg.ChannelsFile(false) + ".db"
+	case c.Store.Dir != "":
+		return filepath.Join(c.Store.Dir, "records.db")
+	case c.ChannelsFile(false) != "":
+		return c.ChannelsFile(false) + ".db"
 	}
 	return ""
 }
 
 // ReplicaFile returns where a node with this config keeps its copy of the database; "": in memory. encoder: the node is a
 // weir encode.
-func ReplicaFile(cfg *Origin, encoder bool) string {
+func (c *Origin) ReplicaFile(encoder bool) string {
 	switch {
-	case cfg.Store.Dir != "" && !encoder:
-		return filepath.Join(cfg.Store.Dir, "records.db"+records.ReplicaSuffix)
-	case cfg.ChannelsFile(encoder) != "":
-		return cfg.ChannelsFile(encoder) + ".db" + records.ReplicaSuffix
+	case c.Store.Dir != "" && !encoder:
+		return filepath.Join(c.Store.Dir, "records.db"+records.ReplicaSuffix)
+	case c.ChannelsFile(encoder) != "":
+		return c.ChannelsFile(encoder) + ".db" + records.ReplicaSuffix
 	}
 	return ""
 }
 
 // TableFile returns where an origin keeps the table with a file name unless it has a database; "": nowhere.
-func TableFile(cfg *Origin, name string) string {
+func (c *Origin) TableFile(name string) string {
 	switch {
-	case cfg.Store.Dir != "":
-		return filepath.Join(cfg.Store.Dir, name)
-	case cfg.ChannelsFile(false) != "":
-		return cfg.ChannelsFile(false) + "." + name
+	case c.Store.Dir != "":
+		return filepath.Join(c.Store.Dir, name)
+	case c.ChannelsFile(false) != "":
+		return c.ChannelsFile(false) + "." + name
 	}
 	return ""
 }

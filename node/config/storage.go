@@ -78,7 +78,7 @@ func (c *Origin) checkStorage(s *source) {
 }
 
 // NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.
-func NewBucket(c *S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
+func (c *S3) NewBucket(log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
 	return s3.New(s3.Options{
 		Endpoint:        c.Endpoint,
 		Bucket:          c.Bucket,

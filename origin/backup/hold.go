@@ -8,8 +8,8 @@ import (
 	"weir/internal/storage/disk"
 )
 
-// holdPatience is how long a backup may keep videos from being erased before operators are warned.
-const holdPatience = time.Hour
+// holdWarnAfter is how long a backup may keep videos from being erased before operators are warned.
+const holdWarnAfter = time.Hour
 
 // A Hold is the lock on store.dir by which weir backup keeps the origin from erasing videos.
 type Hold struct {
@@ -31,11 +31,12 @@ func (h *Hold) IsOn() bool {
 	return !h.since.IsZero()
 }
 
+// Warnings says if a backup has kept videos from being erased for long.
 func (h *Hold) Warnings() problem.List {
 	h.mu.Lock()
 	since := h.since
 	h.mu.Unlock()
-	if since.IsZero() || !h.IsOn() || time.Since(since) < holdPatience {
+	if since.IsZero() || !h.IsOn() || time.Since(since) < holdWarnAfter {
 		return nil
 	}
 	return problem.List{problem.Newf(problem.BackupHangs, "",

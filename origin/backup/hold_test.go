@@ -9,7 +9,7 @@ import (
 	"weir/internal/storage/disk"
 )
 
-func TestABackupThatKeepsFilmsFromBeingErasedForLongGetsAWarning(t *testing.T) {
+func TestABackupThatKeepsVideosFromBeingErasedForLongGetsAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Hold{Dir: t.TempDir()}
 		after := func(d time.Duration, want string) {

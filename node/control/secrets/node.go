@@ -50,12 +50,14 @@ func HeldSecrets(o *config.Origin, e *config.Edge) (all []Held) {
 	return all
 }
 
+// HeldByOrigin returns the secrets of an origin that has this secret of content keys.
 func HeldByOrigin(c *config.Origin, content string) []Held {
-	return OfOrigin(c, content, c.KeySettings(config.RecordsFile(c)).Secret.Name)
+	return OfOrigin(c, content, c.KeySettings(c.RecordsFile()).Secret.Name)
 }
 
+// KeySettings returns how an origin makes content keys, with the secrets that the ledger has replaced.
 func KeySettings(cfg *config.Origin, ledger *Ledger) *drm.Settings {
-	s := cfg.KeySettings(config.RecordsFile(cfg))
+	s := cfg.KeySettings(cfg.RecordsFile())
 	s.Secret.Terms = ledger.ContentTerms
 	return s
 }
@@ -70,9 +72,9 @@ func CheckContentSecret(ctx context.Context, cfg *config.Origin) (id string, _ e
 	if err != nil {
 		return "", err
 	}
-	file, secret := config.RecordsFile(cfg), KeySettings(cfg, ledger).Secret
+	file, secret := cfg.RecordsFile(), KeySettings(cfg, ledger).Secret
 	if cfg.InFleet() {
-		file = config.ReplicaFile(cfg, false)
+		file = cfg.ReplicaFile(false)
 	}
 	var all []records.Record
 	if x, err := records.ReadExport(ctx, file); err == nil { // else the origin has not run, or this user cannot read its store

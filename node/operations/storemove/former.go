@@ -23,7 +23,7 @@ import (
 // Embedded returns the records that a node with this config had before it got a database. It changes no file, and the
 // node may be running. encoder: the node is a weir encode. The error is fs.ErrNotExist if there are none.
 func Embedded(ctx context.Context, cfg *config.Origin, encoder bool) (*records.Export, error) {
-	if file := config.RecordsFile(cfg); file != "" && !encoder {
+	if file := cfg.RecordsFile(); file != "" && !encoder {
 		if x, err := records.ReadExport(ctx, file); !errors.Is(err, fs.ErrNotExist) {
 			return x, err
 		}
@@ -112,7 +112,7 @@ func TryFleet(ctx context.Context, cfg *config.Origin) error {
 	if err := ln.Shutdown(ctx); err != nil {
 		return err
 	}
-	db, err := postgres.Open(ctx, postgres.Options{URL: cfg.DatabaseURL(), File: config.ReplicaFile(cfg, false)})
+	db, err := postgres.Open(ctx, postgres.Options{URL: cfg.DatabaseURL(), File: cfg.ReplicaFile(false)})
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	origin := cmp.Or(o.Origin, o)
 	options := alerts.Options{Name: n.MachineName, File: besideSettings(n.Settings.File(), "alerts.json"), Log: n.Log, Registerer: o.Registerer,
 		Config: func() config.Alerts {
-			cfg := n.AlertsInForce()
+			cfg := n.AlertsConfig()
 			if len(cfg.To) == 0 && n.FormerAlerts != nil {
 				cfg.To = n.FormerAlerts()
 			}
@@ -34,7 +34,7 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 		options.Find, options.PastFile = n.findProblems, besideSettings(n.Settings.File(), "problems.json")
 		options.Fate = func(ctx context.Context, channel string) string { return status.Fate(ctx, n.OwnClient(), channel) }
 	case api.PartEdge:
-		lookout := &alerts.Lookout{Origins: n.originsByName, Speaks: n.speaksForCluster}
+		lookout := &alerts.Lookout{Origins: n.originsByName, Speaks: n.sendsClusterAlerts}
 		options.Find, options.Deputy = lookout.Find, lookout.StandsIn
 	default:
 		return nil
@@ -54,7 +54,8 @@ func (n *Node) sendAlerts(o *admin.Options) reports.Alerts {
 	return a
 }
 
-func (n *Node) AlertsInForce() config.Alerts {
+// AlertsConfig returns where alerts go now.
+func (n *Node) AlertsConfig() config.Alerts {
 	_, loaded := n.Settings.Layers.Configs()
 	return config.AlertsOf(loaded)
 }
@@ -111,8 +112,8 @@ func (n *Node) originsByName() map[string]web.Handler {
 	return all
 }
 
-// speaksForCluster reports whether this is the one edge of its cluster that says when no origin responds.
-func (n *Node) speaksForCluster() bool {
+// sendsClusterAlerts reports whether this is the one edge of its cluster that says when no origin responds.
+func (n *Node) sendsClusterAlerts() bool {
 	c := n.Seat.Cluster()
 	if c == nil {
 		return true

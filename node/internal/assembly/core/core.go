@@ -55,15 +55,15 @@ type Node struct {
 	Life      *lifecycle.Lifecycle
 	Machine   *machine.Sampler
 	Sockets   *listen.Sockets       // that outlive a restart; nil: none does
-	Carried   *wire.Streams         // of the viewers' listeners without TLS
+	TSStreams *wire.Streams         // of the viewers' listeners without TLS
 	Transport *membership.Transport // nil: the node is no weir serve
 	State     State
 
 	// What the parts add to.
 	Name         string
 	Addrs        Addrs
-	LiveAddrs    []func(*Addrs)    // add the listeners that a reload may open or close
-	Awaited      []<-chan struct{} // what has to be closed before the node is ready, beside the cluster's
+	DynamicAddrs []func(*Addrs)    // add the listeners that a reload may open or close
+	ReadyAfter   []<-chan struct{} // what has to be closed before the node is ready, beside the cluster's
 	Seat         members.Seat      // in a cluster of edges
 	FormerAlerts func() []string   // where the alerts of a lost state went; nil: the node is no origin
 	Admin        Admin
@@ -120,10 +120,10 @@ func New(o Options) *Node {
 	return n
 }
 
-// Listening returns where the node listens now.
-func (n *Node) Listening() Addrs {
+// CurrentAddrs returns where the node listens now.
+func (n *Node) CurrentAddrs() Addrs {
 	a := n.Addrs
-	for _, add := range n.LiveAddrs {
+	for _, add := range n.DynamicAddrs {
 		add(&a)
 	}
 	return a

@@ -21,8 +21,11 @@ type Exposure struct {
 	publicURL string
 }
 
+// OriginExposure returns how an origin or an encoder is reached.
 func OriginExposure(c *config.Origin) Exposure { return Exposure{&c.Admin, &c.TLS, c.PublicURL} }
-func EdgeExposure(c *config.Edge) Exposure     { return Exposure{&c.Admin.Admin, &c.TLS, c.PublicURL} }
+
+// EdgeExposure returns how an edge is reached.
+func EdgeExposure(c *config.Edge) Exposure { return Exposure{&c.Admin.Admin, &c.TLS, c.PublicURL} }
 
 // access returns who may use the admin listener. It answers to the names of the certificates that it shows.
 func (d Exposure) access() admin.Access {

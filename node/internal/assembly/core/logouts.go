@@ -87,7 +87,7 @@ func clusterLinks(c *cluster.Cluster) map[string]logouts.Link {
 	return links
 }
 
-// adminTokens returns what stands for the node's first lasting admin tokens in a proof.
+// adminTokens returns what stands for the node's first permanent admin tokens in a proof.
 func (n *Node) adminTokens() (all []string) {
 	secrets := n.Admin.exposure().access().Secrets()
 	for _, secret := range secrets[:min(len(secrets), maxProofs)] {

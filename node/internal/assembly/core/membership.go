@@ -27,7 +27,7 @@ type Membership struct {
 	Edges    drain.Edges  // nil: likewise
 	Fleet    *fleet.Fleet // nil: it is in no fleet
 
-	IsOutdated atomic.Bool // the node stops, because the machine has left or its parts are made anew
+	StopsForChange atomic.Bool // the node stops, because the machine has left or its parts are made anew
 
 	OwnChannels func() int // nil: it is no encoder outside a fleet
 }
@@ -38,7 +38,7 @@ func (n *Node) openMember(o *admin.Options, drainOf func() config.Drain) (err er
 	if p.StateDir == "" {
 		return nil
 	}
-	n.Member, err = membership.New(membership.Options{Dir: p.StateDir, Origin: p.OfOrigin, Apply: n.applyMembership, Stop: p.Outdated,
+	n.Member, err = membership.New(membership.Options{Dir: p.StateDir, Origin: p.OfOrigin, Apply: n.applyMembership, Stop: p.StopForChange,
 		Busy: p.hasChannels, Channels: p.OwnChannels, Ledger: n.Secrets.keeper, Edges: n.livingEdges,
 		Transport: n.Transport, Edge: p.Edge, Nodes: p.otherNodes, Reported: n.reported, DrainDelay: func() time.Duration { return drainOf().Delay },
 		Log: n.Log, Registerer: o.Registerer})
@@ -91,8 +91,9 @@ func (n *Node) ReloadInherited() error {
 	return err
 }
 
-func (p *Membership) Outdated() {
-	p.IsOutdated.Store(true)
+// StopForChange asks for the stop of a node whose machine has left, or whose parts have to be made anew.
+func (p *Membership) StopForChange() {
+	p.StopsForChange.Store(true)
 	if p.onChange != nil {
 		p.onChange()
 	}
@@ -121,7 +122,7 @@ func (n *Node) applyMembership() (pending []string, _ error) {
 	if n.Name == api.PartEncoder && slices.ContainsFunc(done.Restart, func(key string) bool {
 		return strings.HasPrefix(key, "encoder.origins") || strings.HasPrefix(key, "database")
 	}) {
-		n.Membership.Outdated()
+		n.Membership.StopForChange()
 	}
 	return done.Restart, err
 }

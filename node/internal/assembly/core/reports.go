@@ -62,8 +62,8 @@ func (n *Node) traits(f *reports.Fingerprints) reports.Traits {
 	return all
 }
 
-// Taking returns next with the path for the nodes that it has some trust in.
-func (p *Reports) Taking(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
+// Receiver returns next with the path for the nodes that it has some trust in.
+func (p *Reports) Receiver(next web.Handler, trustOf func(*web.Request) reports.Trust) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == reports.OriginPath {
 			trust := trustOf(req)

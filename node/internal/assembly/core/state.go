@@ -26,10 +26,10 @@ type phase int32
 const (
 	starting phase = iota
 	ready
-	draining // after a signal to stop
-	drained  // by an operator, who may undo it
-	behind   // an origin that has not caught up with its peer yet
-	unaware  // an edge that has no copy of the subscribers yet
+	draining      // after a signal to stop
+	drained       // by an operator, who may undo it
+	catchingUp    // an origin that has not caught up with its peer yet
+	noSubscribers // an edge that has no copy of the subscribers yet
 )
 
 func (p phase) String() string {
@@ -43,11 +43,11 @@ func (s *State) phase() phase {
 	case p == ready && s.drained.Load():
 		return drained
 	case s.LacksSubscribers != nil && s.LacksSubscribers():
-		return unaware
+		return noSubscribers
 	case p == starting:
 		return p
 	case caughtUp != nil && !(*caughtUp)():
-		return behind
+		return catchingUp
 	}
 	return ready
 }
@@ -88,9 +88,9 @@ func (s *State) status(out admin.Status) admin.Status {
 	out.State = p.String()
 	if p != ready {
 		out.Reasons = append(out.Reasons, map[phase]string{starting: "starting: not all listeners serve yet",
-			behind:   "starting: catching up with the other origin (peer.origins)",
-			unaware:  "starting: the edge has no copy of the subscribers yet",
-			draining: "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
+			catchingUp:    "starting: catching up with the other origin (peer.origins)",
+			noSubscribers: "starting: the edge has no copy of the subscribers yet",
+			draining:      "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
 	}
 	return out
 }

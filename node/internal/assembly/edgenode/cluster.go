@@ -34,7 +34,7 @@ type clusterPart struct {
 // openCluster makes the edge a member of its cluster, if there is one.
 func (e *Part) openCluster(cfg *config.Edge) error {
 	e.gossipSlot = e.Life.Reserve("cluster")
-	e.LiveAddrs = append(e.LiveAddrs, func(a *core.Addrs) {
+	e.DynamicAddrs = append(e.DynamicAddrs, func(a *core.Addrs) {
 		if c := e.Seat.Cluster(); c != nil {
 			a.Gossip, a.Peers = c.Addr(), e.peerSocket.Load().Addr()
 		}
@@ -168,7 +168,7 @@ func (e *Part) peerHandler() *peerHandler {
 		h.logins = e.profiles.PeerHandler()
 	}
 	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
-		orders := e.orders()
+		orders := e.acmeManager()
 		if orders == nil {
 			return nil, acme.ErrOff
 		}

@@ -10,8 +10,8 @@ import (
 	"weir/node/internal/system/warmup"
 )
 
-// avoidStallsAtADistance has a joined edge give up low latency while the path from its origins cannot carry that.
-func (e *Part) avoidStallsAtADistance(o *edge.Options) {
+// adaptToDistance has a joined edge give up low latency while the path from its origins cannot carry that.
+func (e *Part) adaptToDistance(o *edge.Options) {
 	if e.Transport.IsJoined() {
 		o.TooFar = e.Transport.TooFarForLowLatency
 	}
@@ -21,8 +21,8 @@ func (e *Part) avoidStallsAtADistance(o *edge.Options) {
 	exportTooFar(e.Registry, e.Transport.TooFarForLowLatency)
 }
 
-// slowPath returns a warning if live media reach the edge more slowly than they play.
-func (e *Part) slowPath() problem.List {
+// pathWarnings returns a warning if live media reach the edge more slowly than they play.
+func (e *Part) pathWarnings() problem.List {
 	if e.dialer.local != "" && e.live.Get().Upstreams() == 1 {
 		return nil
 	}
@@ -35,8 +35,8 @@ func (e *Part) slowPath() problem.List {
 			"Check its bandwidth and its loss, and for a far edge that the origins' kernel has BBR (modprobe tcp_bbr)", target, took.Round(100*time.Millisecond))}
 }
 
-// farApart returns a warning if the edge shares its zone with one at another site.
-func (e *Part) farApart() problem.List {
+// zoneWarnings returns a warning if the edge shares its zone with one at another site.
+func (e *Part) zoneWarnings() problem.List {
 	member := e.Seat.Cluster()
 	if member == nil {
 		return nil

@@ -118,8 +118,8 @@ func (p *domainPart) warnings() problem.List {
 	return nil
 }
 
-// orders returns what orders the edge's certificates; nil: nothing does.
-func (e *Part) orders() *acme.Manager {
+// acmeManager returns what orders the edge's certificates; nil: nothing does.
+func (e *Part) acmeManager() *acme.Manager {
 	if l := e.domain.open.Load(); l != nil {
 		return l.ACME
 	}

@@ -25,8 +25,8 @@ type drainPart struct {
 // emptyEvery is how often a stopping edge looks whether it is empty.
 const emptyEvery = 250 * time.Millisecond
 
-// meetWithin is how long an edge that starts drained looks for the others before it takes itself for the last one.
-const meetWithin = time.Second
+// clusterLookupTimeout is how long an edge that starts drained looks for the others before it takes itself for the last one.
+const clusterLookupTimeout = time.Second
 
 // openDrain has the edge follow its drains. It is called after serveViewers, so that it stops before the listeners.
 func (e *Part) openDrain(cfg *config.Edge) error {
@@ -56,9 +56,9 @@ func (e *Part) startDrained() {
 	_ = c.Drain(0) // gossip does not run yet, so there is nobody to inform
 
 	met := make(chan struct{}) // until then the edge would pass health checks as the last one
-	e.Awaited = append(e.Awaited, met)
+	e.ReadyAfter = append(e.ReadyAfter, met)
 	e.Life.Background("first look at the cluster", func(ctx context.Context) error {
-		looking, cancel := context.WithTimeout(ctx, meetWithin)
+		looking, cancel := context.WithTimeout(ctx, clusterLookupTimeout)
 		defer cancel()
 		for range loop.Every(looking, 10*time.Millisecond) {
 			if len(c.Members()) > 1 {
@@ -139,7 +139,7 @@ func (e *Part) AwaitEmpty() {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	left := e.remaining()
-	if left.IsEmpty() || e.Membership.IsOutdated.Load() {
+	if left.IsEmpty() || e.Membership.StopsForChange.Load() {
 		return
 	}
 	e.Log.Info("stopping: waiting for viewers, for drain.wait at most", "node", e.Name, "drain_wait", wait, "state", left.String())
@@ -151,7 +151,7 @@ func (e *Part) AwaitEmpty() {
 		if left.IsEmpty() {
 			return
 		}
-		if e.Membership.IsOutdated.Load() || len(e.Life.Failure()) > 0 { // it can serve them no longer
+		if e.Membership.StopsForChange.Load() || len(e.Life.Failure()) > 0 { // it can serve them no longer
 			break
 		}
 	}

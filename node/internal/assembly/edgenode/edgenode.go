@@ -61,11 +61,11 @@ type Options struct {
 	LedgerDisk   disk.FS       // for tests: takes the ledger of purges; nil: the real one
 }
 
-// Part assembles the parts of an edge, and changes them at a reload. The parts do not know it.
+// A Part is the edge of a node. It assembles the parts of that edge, and changes them at a reload. The parts do not know it.
 type Part struct {
 	*core.Node
 	o      Options
-	live   reload.Live[config.Edge]
+	live   reload.Config[config.Edge]
 	slab   *spool.Slab
 	dialer *dialer
 	meter  wire.Meter // of all viewer and peer listeners
@@ -111,7 +111,7 @@ type Part struct {
 // New makes the parts of an edge in n. After an error the caller closes n.
 func New(n *core.Node, o Options) (*Part, error) {
 	e := &Part{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
-	e.live = reload.Live[config.Edge]{Prepare: e.prepare, Secrets: n.Secrets.Ledger.Edge, CheckOpen: (*config.Edge).CheckOpen}
+	e.live = reload.Config[config.Edge]{Prepare: e.prepare, Secrets: n.Secrets.Ledger.Edge, CheckOpen: (*config.Edge).CheckOpen}
 	e.o.Config = e.live.Start(o.Config)
 	e.dialer = &dialer{fetch: o.Config.Fetch, slab: e.slab, log: n.Log, reg: n.Registry, transport: n.Transport}
 	if o.Handover != nil {
@@ -125,8 +125,8 @@ func New(n *core.Node, o Options) (*Part, error) {
 	return e, e.assemble(e.o.Config)
 }
 
-// InForce returns the edge's config, through which it is reloaded.
-func (e *Part) InForce() *reload.Live[config.Edge] { return &e.live }
+// Config returns the edge's config, through which it is reloaded.
+func (e *Part) Config() *reload.Config[config.Edge] { return &e.live }
 
 // Role returns what the edge gives its node. It is called once.
 func (e *Part) Role() core.Role {
@@ -146,7 +146,7 @@ func (e *Part) assemble(cfg *config.Edge) error {
 	e.Membership.Edge = e.Name
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.eraseNames, e.openCensus, e.shelveGenerated, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.openDrain, e.runCDNs,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openCDNs, e.openEdge, e.openRoutes, e.openPlayer, e.openOperations, e.eraseNames, e.openCensus, e.addGeneratedHistory, e.openHistory, e.addSecrets, e.addReports, e.servePeers, e.serveViewers, e.openDrain, e.runCDNs,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -306,7 +306,7 @@ func (e *Part) openEdge(cfg *config.Edge) (err error) {
 	}
 	o.Peers, o.Ledger, o.CurrentSteering = &e.Seat, &e.Seat, e.steering.Load
 	o.Redirects = e.redirects
-	e.avoidStallsAtADistance(&o)
+	e.adaptToDistance(&o)
 	if c := e.Seat.Cluster(); c != nil && c.Shield() != nil {
 		o.Shield = c.Shield()
 	}
@@ -373,7 +373,7 @@ func (e *Part) serveViewers(cfg *config.Edge) error {
 	}
 	balancer := func(a netip.Addr) bool { return e.live.Get().Balancers.Has(a) }
 	o := wire.FastOptions{Handler: e.player, Log: e.Log, Registerer: e.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer,
-		Streams: e.Carried}
+		Streams: e.TSStreams}
 	e.Life.OnStart(e.awaitServable)
 	e.serveDomain(o)
 	e.Life.Background("entry", e.followEntry)
@@ -384,8 +384,8 @@ func (e *Part) serveViewers(cfg *config.Edge) error {
 }
 
 func (e *Part) identity(cfg *config.Edge) listeners.Identity {
-	lasting := func() bool { return !e.isAutoscaled() }
-	return listeners.Identity{TLS: &cfg.TLS, Cluster: &cfg.Cluster, Name: e.Name, Peers: e.alivePeers, Lasting: lasting}
+	isPermanent := func() bool { return !e.isAutoscaled() }
+	return listeners.Identity{TLS: &cfg.TLS, Cluster: &cfg.Cluster, Name: e.Name, Peers: e.alivePeers, IsPermanent: isPermanent}
 }
 
 // prepare gets ready what a reload changes.

@@ -16,8 +16,8 @@ type Generated struct {
 	Problems []api.ReportProblem                  // in order
 }
 
-// shelveGenerated adds the made-up pages to the edge's history, without delaying its start.
-func (e *Part) shelveGenerated(*config.Edge) error {
+// addGeneratedHistory adds the made-up pages to the edge's history, without delaying its start.
+func (e *Part) addGeneratedHistory(*config.Edge) error {
 	if e.o.Generated == nil {
 		return nil
 	}

@@ -37,7 +37,7 @@ func (e *Part) report() *api.MachineEdge {
 	}
 	_, r.MaxHeight = cfg.Quality.Heights()
 	r.CDNs = e.reportCDNs(len(r.Certificates) > 0 || strings.HasPrefix(cfg.PublicURL, "https:"))
-	r.TLSProblem, r.NoCertificate = e.troubleWithOrders()
+	r.TLSProblem, r.NoCertificate = e.acmeWarning()
 	r.Lost = e.lostEdges()
 	return r
 }
@@ -92,8 +92,8 @@ func (e *Part) firstCertificates() (first []api.EdgeCertificate) {
 	return first
 }
 
-// troubleWithOrders returns the first warning about the certificates that weir orders, and whether a name lacks one.
-func (e *Part) troubleWithOrders() (text string, lacking bool) {
+// acmeWarning returns the first warning about the certificates that weir orders, and whether a name lacks one.
+func (e *Part) acmeWarning() (text string, lacking bool) {
 	warnings := e.domain.warnings()
 	if e.viewers.ACME != nil {
 		warnings = append(warnings, e.viewers.ACME.Warnings()...)

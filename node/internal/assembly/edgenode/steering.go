@@ -95,8 +95,8 @@ func (p *clusterPart) intake(edge string) *api.Intake {
 	return nil
 }
 
-// unreached returns the warnings about edges that should take viewers, and are not reached.
-func (p *clusterPart) unreached() problem.List {
+// unreachableEdges returns the warnings about edges that should take viewers, and are not reached.
+func (p *clusterPart) unreachableEdges() problem.List {
 	if table := p.table.Load(); table != nil {
 		return table.Warnings()
 	}
@@ -156,13 +156,13 @@ func (s *publicSite) update(cfg *config.Edge) members.Own {
 		own.Address = cluster.Address{Host: cmp.Or(named, guess.String()), Named: named != "", HTTP: plain.Port(), HTTPS: secure.Port()}
 	}
 	if withTLS != nil {
-		certify(withTLS, cfg, &own)
+		orderOwnCertificate(withTLS, cfg, &own)
 	}
 	return own
 }
 
-// certify has a certificate ordered for the edge's own host if no file has one, and notes if steering.public lacks one.
-func certify(v *listeners.Viewers, cfg *config.Edge, own *members.Own) {
+// orderOwnCertificate has a certificate ordered for the edge's own host if no file has one, and notes if steering.public lacks one.
+func orderOwnCertificate(v *listeners.Viewers, cfg *config.Edge, own *members.Own) {
 	scheme, public, _ := members.SplitPublic(cfg.Steering.Public)
 	own.Uncertified = scheme == "https" && !v.Certificates.Covers(public)
 	if v.ACME == nil {

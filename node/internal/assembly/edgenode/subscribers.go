@@ -27,7 +27,7 @@ func (e *Part) admitSubscribers(cfg *config.Edge, o *edge.Options) {
 	o.Subscribers, o.Public = e.subscribers, !cfg.Subscribers.Required()
 	e.Life.Background("subscribers of the edge", e.subscribers.Run)
 	e.Life.ReadFirst("saved subscribers", e.subscribers.ReadSaved)
-	e.Awaited = append(e.Awaited, e.subscribers.Started())
+	e.ReadyAfter = append(e.ReadyAfter, e.subscribers.Started())
 	e.State.LacksSubscribers = e.subscribers.Missing
 	e.serveApps(o)
 	e.serveProfiles(cfg, o)

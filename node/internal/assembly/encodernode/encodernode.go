@@ -35,19 +35,19 @@ import (
 
 // New makes the parts of an encoder in n. After an error the caller closes n.
 func New(n *core.Node, cfg *config.Origin) (*Part, error) {
-	b := &Part{Node: n, first: cfg}
-	b.Name = "encoder"
-	b.live = reload.Live[config.Origin]{Prepare: b.prepare, Secrets: b.Secrets.Ledger.Origin}
-	b.Secrets.Parts = []string{api.PartEncoder}
-	b.Secrets.Held = append(b.Secrets.Held, func() []secrets.Held { return secrets.OfEncoder(b.live.Get()) })
-	return b, b.assemble(b.live.Start(cfg))
+	p := &Part{Node: n, first: cfg}
+	p.Name = "encoder"
+	p.live = reload.Config[config.Origin]{Prepare: p.prepare, Secrets: p.Secrets.Ledger.Origin}
+	p.Secrets.Parts = []string{api.PartEncoder}
+	p.Secrets.Held = append(p.Secrets.Held, func() []secrets.Held { return secrets.OfEncoder(p.live.Get()) })
+	return p, p.assemble(p.live.Start(cfg))
 }
 
-// Part assembles the parts of an encoder, and changes them at a reload.
+// A Part is the encoder of a node. It assembles the parts of that encoder, and changes them at a reload.
 type Part struct {
 	*core.Node
 	first      *config.Origin // the config that the parts are made of
-	live       reload.Live[config.Origin]
+	live       reload.Config[config.Origin]
 	publishers publishers.Keys
 	lineup     *channels.Lineup
 	transcoder *channels.Transcoder
@@ -57,124 +57,124 @@ type Part struct {
 	listeners  listeners.Viewers     // none: it has only the certificates for RTMPS
 }
 
-func (b *Part) assemble(cfg *config.Origin) error {
-	b.publishers.SetFile(cfg.Ingest.Publishers)
-	open := b.openAlone
+func (p *Part) assemble(cfg *config.Origin) error {
+	p.publishers.SetFile(cfg.Ingest.Publishers)
+	open := p.openAlone
 	if cfg.InFleet() {
-		open = b.openInFleet
+		open = p.openInFleet
 	}
 	if err := open(cfg); err != nil {
 		return err
 	}
-	transcoding.CarryFFmpeg(b.Node, b.lineup)
-	b.warners = append(b.warners, transcoding.LimitWarnings(&cfg.Encoder))
-	b.Life.Background("encoder", b.transcoder.Run)
-	if err := b.encodeFilms(cfg); err != nil {
+	transcoding.CarryFFmpeg(p.Node, p.lineup)
+	p.warners = append(p.warners, transcoding.LimitWarnings(&cfg.Encoder))
+	p.Life.Background("encoder", p.transcoder.Run)
+	if err := p.encodeVideos(cfg); err != nil {
 		return err
 	}
-	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.transcoder}
-	return transcoding.ServePublishers(b.Node, cfg, g, &b.listeners, nil)
+	g := &publishers.Gate{Publishers: p.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: p.transcoder}
+	return transcoding.ServePublishers(p.Node, cfg, g, &p.listeners, nil)
 }
 
-// InForce returns the encoder's config, through which it is reloaded.
-func (b *Part) InForce() *reload.Live[config.Origin] { return &b.live }
+// Config returns the encoder's config, through which it is reloaded.
+func (p *Part) Config() *reload.Config[config.Origin] { return &p.live }
 
 // Role returns what the encoder gives its node. It is called once.
-func (b *Part) Role() core.Role {
+func (p *Part) Role() core.Role {
 	o := admin.Options{
-		Part:   b.part(),
-		Config: func() []byte { return b.live.Get().Effective() },
-		Status: b.status,
-		API:    b.routes,
-		Page:   admin.Page{Name: b.Name, Version: b.Version},
+		Part:   p.part(),
+		Config: func() []byte { return p.live.Get().Effective() },
+		Status: p.status,
+		API:    p.routes,
+		Page:   admin.Page{Name: p.Name, Version: p.Version},
 	}
-	return core.Role{Admin: o, Viewers: &b.listeners,
-		Exposure: func() core.Exposure { return core.OriginExposure(b.live.Get()) },
-		Drain:    func() config.Drain { return b.live.Get().Drain }}
+	return core.Role{Admin: o, Viewers: &p.listeners,
+		Exposure: func() core.Exposure { return core.OriginExposure(p.live.Get()) },
+		Drain:    func() config.Drain { return p.live.Get().Drain }}
 }
 
 // openAlone makes an encoder that pushes all its channels to the origins of its config.
-func (b *Part) openAlone(cfg *config.Origin) error {
+func (p *Part) openAlone(cfg *config.Origin) error {
 	var origins []web.Handler
 	var ingests []*settings.Ingest
 	for _, text := range cfg.Encoder.Origins {
-		c, err := b.client(text, cfg.Encoder.Key)
+		c, err := p.client(text, cfg.Encoder.Key)
 		if err != nil {
 			return fmt.Errorf("encoder.origins: %w", err)
 		}
 		origins = append(origins, c)
 		ingests = append(ingests, &settings.Ingest{Client: c})
 	}
-	b.Settings.Follow = func(ctx context.Context) error { return b.Settings.FollowIngest(ctx, ingests) }
-	b.reportTo(&cfg.Encoder, ingests)
+	p.Settings.Follow = func(ctx context.Context) error { return p.Settings.FollowIngest(ctx, ingests) }
+	p.reportTo(&cfg.Encoder, ingests)
 	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
 	if err != nil {
 		return err
 	}
-	b.Life.OnStopBounded("records", inMemory.Close)
-	byAPI, err := added.Open(added.Options{Records: inMemory, File: cfg.ChannelsFile(true), Log: b.Log})
+	p.Life.OnStopBounded("records", inMemory.Close)
+	byAPI, err := added.Open(added.Options{Records: inMemory, File: cfg.ChannelsFile(true), Log: p.Log})
 	if err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.live.Get, Added: byAPI, PictureKey: watermarks.PictureKeyOf(origins)}
-	if b.transcoder, err = channels.NewTranscoder(b.Log, b.Registry, b.lineup, origins...); err != nil {
+	p.lineup = &channels.Lineup{Config: p.live.Get, Added: byAPI, PictureKey: watermarks.PictureKeyOf(origins)}
+	if p.transcoder, err = channels.NewTranscoder(p.Log, p.Registry, p.lineup, origins...); err != nil {
 		return err
 	}
-	b.Membership.OwnChannels = func() int { return len(b.transcoder.All()) }
-	b.routes = admin.WithSummaries(admin.WithCosts(admin.EncoderRoutes(b.transcoder), b.transcoder), b.lineup.Listed)
+	p.Membership.OwnChannels = func() int { return len(p.transcoder.All()) }
+	p.routes = admin.WithSummaries(admin.WithCosts(admin.EncoderRoutes(p.transcoder), p.transcoder), p.lineup.Listed)
 	return nil
 }
 
 // openInFleet makes an encoder that pushes the channels that are placed on it to their origins.
-func (b *Part) openInFleet(*config.Origin) error {
-	db, err := fleetnode.OpenDatabase(b.Node, b.first, true, nil)
+func (p *Part) openInFleet(*config.Origin) error {
+	db, err := fleetnode.OpenDatabase(p.Node, p.first, true, nil)
 	if err != nil {
 		return err
 	}
-	b.database = db
-	b.Admin.Accounts = operators.New(operators.Options{Records: db, Lasts: true})
-	b.Settings.Follow = settings.OpenStore(b.Settings.Keeper, db, api.OnEncoder).Run
-	b.first = b.live.Start(b.LoadedOrigin())
-	b.Reports.Traits = append(b.Reports.Traits, b.addTraits)
-	if err := transcoding.FollowPublishers(b.Node, &b.publishers, db, b.first); err != nil {
+	p.database = db
+	p.Admin.Accounts = operators.New(operators.Options{Records: db, Lasts: true})
+	p.Settings.Follow = settings.OpenStore(p.Settings.Keeper, db, api.OnEncoder).Run
+	p.first = p.live.Start(p.LoadedOrigin())
+	p.Reports.Traits = append(p.Reports.Traits, p.addTraits)
+	if err := transcoding.FollowPublishers(p.Node, &p.publishers, db, p.first); err != nil {
 		return err
 	}
-	keys := watermarks.New(watermarks.Options{Records: db, Sync: db.Sync, Log: b.Log})
-	b.lineup = &channels.Lineup{Config: b.live.Get, PictureKey: keys.Pictures}
+	keys := watermarks.New(watermarks.Options{Records: db, Sync: db.Sync, Log: p.Log})
+	p.lineup = &channels.Lineup{Config: p.live.Get, PictureKey: keys.Pictures}
 	lists, err := sources.Open(context.Background(), db)
 	if err != nil { // the node starts without its database too
-		b.Log.Warn("sources cannot be brought up to date, retrying", "error", err)
+		p.Log.Warn("sources cannot be brought up to date, retrying", "error", err)
 	}
-	if b.lineup.Added, err = added.Open(added.Options{Records: db, ReadOthers: lists.CatchUp, Log: b.Log}); err != nil {
+	if p.lineup.Added, err = added.Open(added.Options{Records: db, ReadOthers: lists.CatchUp, Log: p.Log}); err != nil {
 		return err
 	}
-	b.Life.Background("sources", func(ctx context.Context) error { lists.Run(ctx, b.Log); return nil })
-	b.lineup.SourceAccounts = lists.Account
-	b.lineup.IsTelevision = lists.IsTelevision
-	serve, err := fleetnode.Join(b.Node, b.first, db, b.lineup, func(names []string) { b.transcoder.FollowFleet(names) })
+	p.Life.Background("sources", func(ctx context.Context) error { lists.Run(ctx, p.Log); return nil })
+	p.lineup.SourceAccounts = lists.Account
+	p.lineup.IsTelevision = lists.IsTelevision
+	serve, err := fleetnode.Join(p.Node, p.first, db, p.lineup, func(names []string) { p.transcoder.FollowFleet(names) })
 	if err != nil {
 		return err
 	}
-	if b.transcoder, err = channels.NewTranscoder(b.Log, b.Registry, b.lineup, b.lineup.Fleet.Router().Encoders(nil)); err != nil {
+	if p.transcoder, err = channels.NewTranscoder(p.Log, p.Registry, p.lineup, p.lineup.Fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
-	b.routes = admin.Forwarder{Fleet: b.lineup.Fleet, Log: b.Log}.Routes(admin.WithCosts(admin.EncoderRoutes(b.transcoder), b.transcoder))
-	b.routes = admin.WithSummaries(b.routes, b.lineup.Listed)
-	b.warners = append(b.warners, db.Warnings, b.lineup.Fleet.Warnings)
+	p.routes = admin.Forwarder{Fleet: p.lineup.Fleet, Log: p.Log}.Routes(admin.WithCosts(admin.EncoderRoutes(p.transcoder), p.transcoder))
+	p.routes = admin.WithSummaries(p.routes, p.lineup.Listed)
+	p.warners = append(p.warners, db.Warnings, p.lineup.Fleet.Warnings)
 	return serve()
 }
 
 // status is what /-/ready shows.
-func (b *Part) status() admin.Status {
-	s := admin.Status{Streams: len(b.transcoder.All())}
-	for _, warnings := range b.warners {
+func (p *Part) status() admin.Status {
+	s := admin.Status{Streams: len(p.transcoder.All())}
+	for _, warnings := range p.warners {
 		s.Problems = append(s.Problems, warnings()...)
 	}
-	return b.Node.Status(b.listeners.Status(s))
+	return p.Node.Status(p.listeners.Status(s))
 }
 
 // client returns a client of an origin's ingest listener.
-func (b *Part) client(origin, key string) (*upstream.Client, error) {
+func (p *Part) client(origin, key string) (*upstream.Client, error) {
 	base, err := url.Parse(origin)
 	if err != nil {
 		return nil, err
@@ -183,45 +183,45 @@ func (b *Part) client(origin, key string) (*upstream.Client, error) {
 	if key != "" {
 		h.Set("Authorization", "Bearer "+key)
 	}
-	c, err := upstream.New(upstream.Options{Base: base, Log: b.Log, Registerer: b.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
-		Router: b.Transport.Router(membership.Ingest), Private: !b.first.Encoder.TrustNetwork})
+	c, err := upstream.New(upstream.Options{Base: base, Log: p.Log, Registerer: p.Registry, Header: h, TLS: &tls.Config{MinVersion: tls.VersionTLS12}, MaxConns: 4096,
+		Router: p.Transport.Router(membership.Ingest), Private: !p.first.Encoder.TrustNetwork})
 	if err != nil {
 		return nil, err
 	}
-	b.Life.OnStopBounded("client of "+base.Host, func() error { c.Close(); return nil })
+	p.Life.OnStopBounded("client of "+base.Host, func() error { c.Close(); return nil })
 	return c, nil
 }
 
 // prepare gets ready what a reload changes.
-func (b *Part) prepare(c *reload.Changes, old, new *config.Origin) error {
-	if err := b.PrepareAdmin(c, &new.Admin); err != nil {
+func (p *Part) prepare(c *reload.Changes, old, new *config.Origin) error {
+	if err := p.PrepareAdmin(c, &new.Admin); err != nil {
 		return err
 	}
-	if b.database != nil {
-		if err := fleetnode.PrepareDatabase(c, b.database, old, new); err != nil {
+	if p.database != nil {
+		if err := fleetnode.PrepareDatabase(c, p.database, old, new); err != nil {
 			return err
 		}
 	}
-	b.lineup.Prepare(new)
+	p.lineup.Prepare(new)
 	c.Add(func() {
 		if !transcoding.SamePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			b.publishers.SetFile(new.Ingest.Publishers)
+			p.publishers.SetFile(new.Ingest.Publishers)
 		}
-		if err := b.transcoder.Apply(); err != nil {
-			b.Log.Error("channels cannot be changed", "error", err)
+		if err := p.transcoder.Apply(); err != nil {
+			p.Log.Error("channels cannot be changed", "error", err)
 		}
-		b.SetLogLevel(new.Log)
+		p.SetLogLevel(new.Log)
 	}, nil)
-	return b.listeners.Prepare(c, listeners.Limits{}, listeners.Limits{}, listeners.Identity{TLS: &new.TLS})
+	return p.listeners.Prepare(c, listeners.Limits{}, listeners.Limits{}, listeners.Identity{TLS: &new.TLS})
 }
 
 // part returns what the encoder is to its admin listener. It is called once.
-func (b *Part) part() admin.Part {
+func (p *Part) part() admin.Part {
 	var store journal.Store
-	if b.database != nil {
-		store = journal.InRecords(b.database, records.ChangeKind)
-	} else if file := b.first.ChannelsFile(true); file != "" {
+	if p.database != nil {
+		store = journal.InRecords(p.database, records.ChangeKind)
+	} else if file := p.first.ChannelsFile(true); file != "" {
 		store = journal.InFile(file + ".changes.jsonl")
 	}
-	return b.OpenChanges(api.PartEncoder, store, func(n *api.Node, host string) { b.DescribePublishers(core.OriginExposure(b.live.Get()), &n.URLs, host) })
+	return p.OpenChanges(api.PartEncoder, store, func(n *api.Node, host string) { p.DescribePublishers(core.OriginExposure(p.live.Get()), &n.URLs, host) })
 }

@@ -9,15 +9,15 @@ import (
 )
 
 // reportTo has an encoder outside a fleet post to those of encoder.origins that take its reports.
-func (b *Part) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
-	b.Reports.Upstreams = func() (map[string]web.Handler, []string) {
+func (p *Part) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
+	p.Reports.Upstreams = func() (map[string]web.Handler, []string) {
 		all := map[string]web.Handler{}
 		for i, origin := range origins {
 			all[core.HostOfOrigin(cfg.Origins[i])] = origin.Client
 		}
 		return all, nil
 	}
-	b.Reports.Origins = func() (map[string]web.Handler, []string) {
+	p.Reports.Origins = func() (map[string]web.Handler, []string) {
 		all := map[string]web.Handler{}
 		for i, origin := range origins {
 			if origin.TakesReports() {
@@ -28,4 +28,4 @@ func (b *Part) reportTo(cfg *config.Encoder, origins []*settings.Ingest) {
 	}
 }
 
-func (b *Part) addTraits(t reports.Traits, _ *reports.Fingerprints) { t.AddEncoder(b.live.Get()) }
+func (p *Part) addTraits(t reports.Traits, _ *reports.Fingerprints) { t.AddEncoder(p.live.Get()) }

@@ -23,12 +23,12 @@ import (
 	"weir/origin/jobs"
 )
 
-// encodeFilms has an encoder work on the videos of its origins. Outside a fleet they decide whether its key may.
-func (b *Part) encodeFilms(cfg *config.Origin) error {
-	workers, room := transcoding.FilmWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
-	if f := b.lineup.Fleet; f != nil {
-		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: transcoding.FilmTranscoder(cfg, b.Log)}
-		fleetnode.EncodeVideos(b.Life, b.Log, cfg, f, w)
+// encodeVideos has an encoder work on the videos of its origins. Outside a fleet they decide whether its key may.
+func (p *Part) encodeVideos(cfg *config.Origin) error {
+	workers, room := transcoding.VideoWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
+	if f := p.lineup.Fleet; f != nil {
+		w := &jobs.Worker{Pieces: workers, Room: room, Transcoder: transcoding.VideoTranscoder(cfg, p.Log)}
+		fleetnode.EncodeVideos(p.Life, p.Log, cfg, f, w)
 		return nil
 	}
 	if cfg.Encoder.Key == "" {
@@ -39,7 +39,7 @@ func (b *Part) encodeFilms(cfg *config.Origin) error {
 		return fmt.Errorf("this machine's name: %w", err)
 	}
 	transport := &http.Transport{ // without a proxy, as channels are pushed
-		DialContext:            b.Transport.Router(membership.Ingest).Dial(dialIngest(&cfg.Encoder, dns.Dial(5*time.Second))),
+		DialContext:            p.Transport.Router(membership.Ingest).Dial(dialIngest(&cfg.Encoder, dns.Dial(5*time.Second))),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,
@@ -51,9 +51,9 @@ func (b *Part) encodeFilms(cfg *config.Origin) error {
 		Machine:    cmp.Or(cfg.Encoder.Name, host),
 		Pieces:     workers,
 		Room:       room,
-		Transcoder: transcoding.FilmTranscoder(cfg, b.Log),
+		Transcoder: transcoding.VideoTranscoder(cfg, p.Log),
 		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
-		Log:        b.Log,
+		Log:        p.Log,
 	}
 	for _, text := range cfg.Encoder.Origins {
 		u, err := url.Parse(text)
@@ -62,8 +62,8 @@ func (b *Part) encodeFilms(cfg *config.Origin) error {
 		}
 		w.Origins = append(w.Origins, u)
 	}
-	b.Life.OnStop("connections for videos", func(context.Context) error { transport.CloseIdleConnections(); return nil })
-	b.Life.Background("videos", w.Run)
+	p.Life.OnStop("connections for videos", func(context.Context) error { transport.CloseIdleConnections(); return nil })
+	p.Life.Background("videos", w.Run)
 	return nil
 }
 

@@ -22,7 +22,7 @@ const databaseWait = 15 * time.Second
 
 // OpenDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
 func OpenDatabase(n *core.Node, cfg *config.Origin, encoder bool, bucket blob.Store) (*postgres.Store, error) {
-	file := config.ReplicaFile(cfg, encoder)
+	file := cfg.ReplicaFile(encoder)
 	isUpgrading := func(ctx context.Context, db *postgres.Store) (bool, error) {
 		return fleet.HasOtherRelease(ctx, db, db, n.Version)
 	}
@@ -45,7 +45,7 @@ func OpenDatabase(n *core.Node, cfg *config.Origin, encoder bool, bucket blob.St
 	}
 	if !encoder {
 		n.Life.AfterViewers("former records", func(ctx context.Context) error {
-			return storemove.EraseInFormer(ctx, config.RecordsFile(cfg), db, n.Log)
+			return storemove.EraseInFormer(ctx, cfg.RecordsFile(), db, n.Log)
 		})
 	}
 	return db, storemove.CheckMoved(context.Background(), cfg, encoder, db)

@@ -73,8 +73,8 @@ func Join(n *core.Node, all *config.Origin, db *postgres.Store, l *channels.Line
 	}, nil
 }
 
-// leaveWithin is how long the database may delay a stop.
-const leaveWithin = 1500 * time.Millisecond
+// leaveTimeout is how long the database may delay a stop.
+const leaveTimeout = 1500 * time.Millisecond
 
 // lastSegmentsFor is how long an origin serves on once the next origins list its last segments, so that edges fetch them.
 const lastSegmentsFor = 5 * time.Second
@@ -84,7 +84,7 @@ func Leave(ctx context.Context, f *fleet.Fleet) {
 	f.PrepareToLeave(ctx)
 	had := f.Published()
 	onAir := f.OnAir()
-	leaving, cancel := context.WithTimeout(ctx, leaveWithin)
+	leaving, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	f.Leave(leaving)
 	if f.Published() < had {

@@ -16,7 +16,7 @@ const Publisher = "fleet"
 
 // EncodeVideos has w encode pieces of the other origins' jobs, if this node encodes.
 func EncodeVideos(life *lifecycle.Lifecycle, log *slog.Logger, cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
-	if !cfg.Fleet.Encode || !config.HasFFmpeg(cfg) {
+	if !cfg.Fleet.Encode || !cfg.HasFFmpeg() {
 		return
 	}
 	busy := jobs.Busy(f.Records())

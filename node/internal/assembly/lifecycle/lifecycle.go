@@ -37,6 +37,7 @@ type stopStep struct {
 	stop func(ctx context.Context) error
 }
 
+// New returns a lifecycle without parts.
 func New(log *slog.Logger) *Lifecycle {
 	return &Lifecycle{log: log, failed: make(chan error, 1), ViewersServed: make(chan struct{})}
 }

@@ -14,18 +14,18 @@ import (
 
 // An Identity is where the certificates of a node come from.
 type Identity struct {
-	TLS     *config.TLS
-	Cluster *config.Cluster       // nil: the node is an origin
-	Name    string                // of the node
-	Peers   func() []cluster.Peer // likewise; called only while cluster has a secret
-	Lasting func() bool           // likewise; whether the edge is not autoscaled
+	TLS         *config.TLS
+	Cluster     *config.Cluster       // nil: the node is an origin
+	Name        string                // of the node
+	Peers       func() []cluster.Peer // likewise; called only while cluster has a secret
+	IsPermanent func() bool           // likewise; whether the edge is not autoscaled
 }
 
 // OpenCertificates loads the certificates of files, and those that a CA has issued before.
 func (v *Viewers) OpenCertificates(id Identity, log *slog.Logger, reg prometheus.Registerer) (err error) {
 	var challenges *listen.ACME
 	if id.TLS.ACME.On() {
-		v.ACME, err = acme.New(acme.Options{Settings: v.acmeSettings(id), Dir: id.TLS.ACME.Directory(id.Cluster), Edge: id.Name, Peers: id.Peers, Lasting: id.Lasting,
+		v.ACME, err = acme.New(acme.Options{Settings: v.acmeSettings(id), Dir: id.TLS.ACME.Directory(id.Cluster), Edge: id.Name, Peers: id.Peers, Lasting: id.IsPermanent,
 			Use: func(all []tls.Certificate) { v.Certificates.UseIssued(all) }, Log: log, Registerer: reg})
 		if err != nil {
 			return err
@@ -40,6 +40,7 @@ func (v *Viewers) OpenCertificates(id Identity, log *slog.Logger, reg prometheus
 	return err
 }
 
+// LoadCertificate reads a certificate and its key by the rules of the config.
 func LoadCertificate(p listen.KeyPair) (tls.Certificate, error) {
 	c, err := config.LoadCertificate(config.KeyPair{CertFile: p.CertFile, KeyFile: p.KeyFile})
 	if err != nil {

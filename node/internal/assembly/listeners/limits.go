@@ -40,6 +40,7 @@ func (l Limits) apply(o wire.FastOptions) wire.FastOptions {
 
 // What the config says in the terms of the parts of a node.
 
+// EdgeLimits returns the limits of an edge's listeners.
 func EdgeLimits(c *config.Edge) Limits {
 	l := Limits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
 		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
@@ -49,6 +50,7 @@ func EdgeLimits(c *config.Edge) Limits {
 	return l
 }
 
+// OriginLimits returns the limits of an origin's listeners.
 func OriginLimits(c *config.Origin) Limits {
 	return Limits{Limits: c.Limits, requests: c.Log.Requests, harmless: strings.Join(c.Log.HarmlessPaths, "\n"),
 		streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}

@@ -52,139 +52,139 @@ type lateParts struct {
 }
 
 // assemble makes all parts, in the order that stopping reverses.
-func (b *Part) assemble(later *lateParts) error {
-	cfg := b.o.Config
+func (p *Part) assemble(later *lateParts) error {
+	cfg := p.o.Config
 	if err := backup.SecludeTrial(cfg.Store.Dir); err != nil {
 		return err
 	}
-	demand := newDemand(b.Registry)
-	exportOriginLimits(b.env)
-	slab := b.openSlab(cfg)
-	b.publishers.SetFile(cfg.Ingest.Publishers)
-	if err := b.openStores(cfg, later); err != nil {
+	demand := newDemand(p.Registry)
+	exportOriginLimits(p.env)
+	slab := p.openSlab(cfg)
+	p.publishers.SetFile(cfg.Ingest.Publishers)
+	if err := p.openStores(cfg, later); err != nil {
 		return err
 	}
 
 	// All further parts are made with the settings in the records. A store that was opened with a shorter DVR would
 	// delete the rest.
-	if err := b.readSettings(&later.checker); err != nil {
+	if err := p.readSettings(&later.checker); err != nil {
 		return err
 	}
-	cfg = b.live.Start(b.LoadedOrigin())
-	b.o.Config = cfg
-	b.keepWatermarks()
-	if err := b.openAccess(cfg, later); err != nil {
+	cfg = p.live.Start(p.LoadedOrigin())
+	p.o.Config = cfg
+	p.keepWatermarks()
+	if err := p.openAccess(cfg, later); err != nil {
 		return err
 	}
-	if err := b.openTitles(cfg, later); err != nil {
+	if err := p.openTitles(cfg, later); err != nil {
 		return err
 	}
-	b.env.shareWithPeer(demand)
-	replica := replication{client: b.others.Peer, shared: b.env.shared, wrap: b.o.ToPeer}
-	if err := b.openOrigin(cfg, slab, demand, replica, later); err != nil {
+	p.env.shareWithPeer(demand)
+	replica := replication{client: p.others.Peer, shared: p.env.shared, wrap: p.o.ToPeer}
+	if err := p.openOrigin(cfg, slab, demand, replica, later); err != nil {
 		return err
 	}
-	serveFleet, err := b.openChannels(demand, later)
+	serveFleet, err := p.openChannels(demand, later)
 	if err != nil {
 		return err
 	}
 
 	// The other origin takes over when its listener here closes, so that closes after all that publishes.
-	mover := b.newMover(cfg)
-	if err := b.servePeer(&cfg.Peer, replica, mover); err != nil {
+	mover := p.newMover(cfg)
+	if err := p.servePeer(&cfg.Peer, replica, mover); err != nil {
 		return err
 	}
-	public, err := b.serveTitles(cfg, later)
+	public, err := p.serveTitles(cfg, later)
 	if err != nil {
 		return err
 	}
-	public, err = b.serveCatalog(cfg, public)
+	public, err = p.serveCatalog(cfg, public)
 	if err != nil {
 		return err
 	}
-	dir := b.openDirectory(cfg, &later.rights)
-	runContentKeys(b.env, b.keys, b.others.Fleet)
-	stragglers := b.addSecrets()
-	b.addReports()
-	serveMover(b.env, mover)
-	keeper, err := b.keepSnapshots(cfg)
+	dir := p.openDirectory(cfg, &later.rights)
+	runContentKeys(p.env, p.keys, p.others.Fleet)
+	stragglers := p.addSecrets()
+	p.addReports()
+	serveMover(p.env, mover)
+	keeper, err := p.keepSnapshots(cfg)
 	if err != nil {
 		return err
 	}
-	b.serveTraces(cfg, keeper)
-	if err := b.serveViewers(cfg, public, dir, stragglers); err != nil {
+	p.serveTraces(cfg, keeper)
+	if err := p.serveViewers(cfg, public, dir, stragglers); err != nil {
 		return err
 	}
-	b.serveAPI()
+	p.serveAPI()
 	if err := serveFleet(); err != nil {
 		return err
 	}
-	b.Life.OnStop("blocked playlist requests", b.dismissWaiting)
-	b.Life.OnStop("new tunnels", b.pauseTunnels)
-	return b.serveIngest(cfg)
+	p.Life.OnStop("blocked playlist requests", p.dismissWaiting)
+	p.Life.OnStop("new tunnels", p.pauseTunnels)
+	return p.serveIngest(cfg)
 }
 
 // openSlab returns the memory for media. Behind an edge it lies in the Go heap, so that both can have the same bytes.
-func (b *Part) openSlab(cfg *config.Origin) *spool.Slab {
-	if b.isBehindEdge() {
+func (p *Part) openSlab(cfg *config.Origin) *spool.Slab {
+	if p.isBehindEdge() {
 		return spool.NewSlab(spool.SlabOptions{})
 	}
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
-	b.LimitHeap(slab)
+	p.LimitHeap(slab)
 	return slab
 }
 
 // openStores opens the objects, the records, and the partners' lists in those.
-func (b *Part) openStores(cfg *config.Origin, later *lateParts) (err error) {
-	b.stores, err = openObjectStores(b.env, cfg)
+func (p *Part) openStores(cfg *config.Origin, later *lateParts) (err error) {
+	p.stores, err = openObjectStores(p.env, cfg)
 	if err != nil {
 		return err
 	}
-	peer := peers.NewPair(b.env.config, func() origin.PeerStatus { return later.origin.get().PeerStatus() })
-	b.records, err = b.openRecords(cfg, peer)
+	peer := peers.NewPair(p.env.config, func() origin.PeerStatus { return later.origin.get().PeerStatus() })
+	p.records, err = p.openRecords(cfg, peer)
 	if err != nil {
 		return err
 	}
-	b.others = &peers.Origins{Peer: peer, InFleet: b.records.database != nil}
-	b.sources = b.records.sources
+	p.others = &peers.Origins{Peer: peer, InFleet: p.records.database != nil}
+	p.sources = p.records.sources
 	return nil
 }
 
-func (b *Part) openRecords(cfg *config.Origin, peer *peers.Pair) (*recordStore, error) {
+func (p *Part) openRecords(cfg *config.Origin, peer *peers.Pair) (*recordStore, error) {
 	if cfg.DatabaseURL() == "" {
-		return openEmbeddedRecords(b.env, cfg, b.stores.bucket, peer)
+		return openEmbeddedRecords(p.env, cfg, p.stores.bucket, peer)
 	}
-	db, err := fleetnode.OpenDatabase(b.Node, b.o.Config, false, b.stores.bucket)
+	db, err := fleetnode.OpenDatabase(p.Node, p.o.Config, false, p.stores.bucket)
 	if err != nil {
 		return nil, err
 	}
-	return openFleetRecords(b.env, db, peer)
+	return openFleetRecords(p.env, db, peer)
 }
 
 // openAccess makes the parts that decide who may publish, operate and watch.
-func (b *Part) openAccess(cfg *config.Origin, later *lateParts) (err error) {
-	b.keys, err = openContentKeys(b.env, cfg, b.Secrets.Ledger, b.records, b.others, &later.titles)
+func (p *Part) openAccess(cfg *config.Origin, later *lateParts) (err error) {
+	p.keys, err = openContentKeys(p.env, cfg, p.Secrets.Ledger, p.records, p.others, &later.titles)
 	if err != nil {
 		return err
 	}
-	b.env.route(admin.PublisherRoutes(&b.publishers)...)
-	b.env.warnOf(b.publishers.Warnings)
-	if err := transcoding.FollowPublishers(b.Node, &b.publishers, b.records.store, cfg); err != nil {
+	p.env.route(admin.PublisherRoutes(&p.publishers)...)
+	p.env.warnOf(p.publishers.Warnings)
+	if err := transcoding.FollowPublishers(p.Node, &p.publishers, p.records.store, cfg); err != nil {
 		return err
 	}
-	b.Admin.Accounts = openOperators(b.env, b.records, b.withdrawInvitationsOf)
-	b.countries = &countrySupport{edge: later.edge}
-	b.subscribers = openSubscribers(b.env, cfg, b.records, b.countries, &later.catalog)
-	b.profiles, err = openProfiles(b.env, cfg, b.records, b.subscribers)
+	p.Admin.Accounts = openOperators(p.env, p.records, p.withdrawInvitationsOf)
+	p.countries = &countrySupport{edge: later.edge}
+	p.subscribers = openSubscribers(p.env, cfg, p.records, p.countries, &later.catalog)
+	p.profiles, err = openProfiles(p.env, cfg, p.records, p.subscribers)
 	if err != nil {
 		return err
 	}
-	serveActivity(b.env, b.subscribers.Accounts, b.profiles, &later.catalog)
-	b.encryption, err = openEncryption(b.env, cfg, encryptionOptions{
-		records:  b.records,
-		bucket:   b.stores.bucket,
-		keys:     b.keys,
-		others:   b.others,
+	serveActivity(p.env, p.subscribers.Accounts, p.profiles, &later.catalog)
+	p.encryption, err = openEncryption(p.env, cfg, encryptionOptions{
+		records:  p.records,
+		bucket:   p.stores.bucket,
+		keys:     p.keys,
+		others:   p.others,
 		videos:   &later.videos,
 		titles:   &later.titles,
 		listings: &later.listings,
@@ -195,339 +195,339 @@ func (b *Part) openAccess(cfg *config.Origin, later *lateParts) (err error) {
 }
 
 // openTitles opens the videos and the schedules, and makes the lists of all titles.
-func (b *Part) openTitles(cfg *config.Origin, later *lateParts) (err error) {
-	b.videos, err = openVideoLibrary(b.env, cfg, b.stores, b.records, b.encryption.encrypter)
+func (p *Part) openTitles(cfg *config.Origin, later *lateParts) (err error) {
+	p.videos, err = openVideoLibrary(p.env, cfg, p.stores, p.records, p.encryption.encrypter)
 	if err != nil {
 		return err
 	}
-	later.videos.bind(b.videos)
-	b.schedules, err = openScheduledChannels(b.env, cfg, playoutOptions{
-		records:   b.records.store,
-		bucket:    b.stores.bucket,
-		videos:    b.videos,
-		encrypter: b.encryption.encrypter,
-		others:    b.others,
-		backdate:  b.o.BackdateSchedules,
+	later.videos.bind(p.videos)
+	p.schedules, err = openScheduledChannels(p.env, cfg, playoutOptions{
+		records:   p.records.store,
+		bucket:    p.stores.bucket,
+		videos:    p.videos,
+		encrypter: p.encryption.encrypter,
+		others:    p.others,
+		backdate:  p.o.BackdateSchedules,
 		origin:    &later.origin,
 		catalog:   &later.catalog,
 	})
 	if err != nil {
 		return err
 	}
-	b.lineup = &channels.Lineup{Config: b.env.config, Added: b.records.added, Stored: b.schedules.stored,
-		Policy: b.encryption.service.Policy, Abilities: b.encryption.service, Publishers: b.publishers.All, PictureKey: b.watermarks.Pictures}
-	transcoding.CarryFFmpeg(b.Node, b.lineup)
-	b.titles = titleindex.New(b.lineup, b.schedules.Playout, b.videos.library, b.videos.currentAssets)
-	later.titles.bind(b.titles)
-	b.listings = listings.NewMerger(b.lineup, b.schedules.Playout, b.others, b.Log)
-	later.listings.bind(b.listings)
-	b.catalog, err = catalogfeed.Open(catalogfeed.Options{
-		Config:     b.env.config,
-		Records:    b.records.store,
-		Lineup:     b.lineup,
-		Titles:     b.titles,
-		Library:    b.videos.library,
-		Schedules:  b.schedules.Playout,
-		Listings:   b.listings,
-		Others:     b.others,
-		Encryption: b.encryption.service,
-		Sources:    b.sources,
-		Accounts:   b.subscribers.Accounts,
-		Packages:   b.subscribers.Packages,
-		Assets:     b.videos.currentAssets,
+	p.lineup = &channels.Lineup{Config: p.env.config, Added: p.records.added, Stored: p.schedules.stored,
+		Policy: p.encryption.service.Policy, Abilities: p.encryption.service, Publishers: p.publishers.All, PictureKey: p.watermarks.Pictures}
+	transcoding.CarryFFmpeg(p.Node, p.lineup)
+	p.titles = titleindex.New(p.lineup, p.schedules.Playout, p.videos.library, p.videos.currentRecordings)
+	later.titles.bind(p.titles)
+	p.listings = listings.NewMerger(p.lineup, p.schedules.Playout, p.others, p.Log)
+	later.listings.bind(p.listings)
+	p.catalog, err = catalogfeed.Open(catalogfeed.Options{
+		Config:     p.env.config,
+		Records:    p.records.store,
+		Lineup:     p.lineup,
+		Titles:     p.titles,
+		Library:    p.videos.library,
+		Schedules:  p.schedules.Playout,
+		Listings:   p.listings,
+		Others:     p.others,
+		Encryption: p.encryption.service,
+		Sources:    p.sources,
+		Accounts:   p.subscribers.Accounts,
+		Packages:   p.subscribers.Packages,
+		Recordings: p.videos.currentRecordings,
 		MakeAsset: func(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
 			return later.jobs.get().MakeAsset(ctx, r)
 		},
 		Rights:     later.rights.get,
-		ReadAfter:  b.Life.ViewersServed,
-		WithEdge:   b.Transport != nil,
-		Log:        b.Log,
-		Registerer: b.Registry,
+		ReadAfter:  p.Life.ViewersServed,
+		WithEdge:   p.Transport != nil,
+		Log:        p.Log,
+		Registerer: p.Registry,
 	})
 	if err != nil {
 		return err
 	}
-	later.catalog.bind(b.catalog.Catalog)
+	later.catalog.bind(p.catalog.Catalog)
 	return nil
 }
 
 // openOrigin opens what packages and records the live channels.
-func (b *Part) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *channels.Demand, replica replication,
+func (p *Part) openOrigin(cfg *config.Origin, slab *spool.Slab, demand *channels.Demand, replica replication,
 	later *lateParts) error {
 	o, err := origin.New(origin.Options{
 		Defaults:    channels.OriginChannel(cfg.Channels.Defaults),
-		Channels:    b.lineup.OriginChannels(),
-		Publishers:  b.publishers.All,
+		Channels:    p.lineup.OriginChannels(),
+		Publishers:  p.publishers.All,
 		OpenIngest:  !cfg.Ingest.Keyed(),
-		Event:       b.lineup.Times,
-		Pins:        b.catalog.Pins,
+		Event:       p.lineup.Times,
+		Pins:        p.catalog.Pins,
 		Grace:       dvrGrace,
 		NamedOnly:   !cfg.Ingest.Create,
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
 		KeyRotation: cfg.DRM.Rotate,
 		Store:       originStore(cfg),
-		Bucket:      b.stores.bucket,
-		MayWrite:    b.records.store.MayWrite,
-		Records:     b.records.store,
-		Fleet:       b.others.InFleet,
-		Others:      b.others.Clients(fleet.Recorded),
+		Bucket:      p.stores.bucket,
+		MayWrite:    p.records.store.MayWrite,
+		Records:     p.records.store,
+		Fleet:       p.others.InFleet,
+		Others:      p.others.Clients(fleet.Recorded),
 		Peer:        replica.peer(&cfg.Peer),
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
-		Encrypter:   b.encryption.encrypter,
+		Encrypter:   p.encryption.encrypter,
 		Tap:         demand.Tap,
-		Log:         b.Log,
-		Registerer:  b.Registry,
+		Log:         p.Log,
+		Registerer:  p.Registry,
 	})
 	if err != nil {
 		return err
 	}
 	later.origin.bind(o)
-	b.live.Running = o.RunningChannels
-	b.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings, o.DepthWarnings)
-	if !b.o.Private {
-		b.env.warnOf(func() problem.List { return watermarks.BypassWarnings(b.env.config(), o.MarkedChannels) })
+	p.live.Running = o.RunningChannels
+	p.env.warnOf(o.ArchiveWarnings, o.ClockWarnings, o.RoomWarnings, o.DepthWarnings)
+	if !p.o.Private {
+		p.env.warnOf(func() problem.List { return watermarks.BypassWarnings(p.env.config(), o.MarkedChannels) })
 	}
-	b.Life.OnStop("store", func(context.Context) error { return o.Close() })
-	b.lineup.Origin = o
-	b.lineup.Peer = b.others.Peer
-	b.lineup.SourceAccounts = b.sources.Account
-	b.lineup.IsTelevision = b.sources.IsTelevision
-	b.lineup.PeerEncoder = demand
-	b.lineup.SourceRules = b.sources.Rules
+	p.Life.OnStop("store", func(context.Context) error { return o.Close() })
+	p.lineup.Origin = o
+	p.lineup.Peer = p.others.Peer
+	p.lineup.SourceAccounts = p.sources.Account
+	p.lineup.IsTelevision = p.sources.IsTelevision
+	p.lineup.PeerEncoder = demand
+	p.lineup.SourceRules = p.sources.Rules
 	return nil
 }
 
-// openChannels joins the fleet, if there is one, and makes the live channels. serveFleet is that of [Join].
-func (b *Part) openChannels(demand *channels.Demand, later *lateParts) (serveFleet func() error, err error) {
+// openChannels joins the fleet, if there is one, and makes the live channels. serveFleet is that of [fleetnode.Join].
+func (p *Part) openChannels(demand *channels.Demand, later *lateParts) (serveFleet func() error, err error) {
 	var transcoder late[channels.Transcoder]
 	serveFleet = func() error { return nil }
-	if b.others.InFleet {
+	if p.others.InFleet {
 		moved := func(names []string) { transcoder.get().FollowFleet(names) }
-		if serveFleet, err = fleetnode.Join(b.Node, b.o.Config, b.records.database, b.lineup, moved); err != nil {
+		if serveFleet, err = fleetnode.Join(p.Node, p.o.Config, p.records.database, p.lineup, moved); err != nil {
 			return nil, err
 		}
-		b.others.EnterFleet(b.lineup.Fleet)
-		b.env.warnOf(b.lineup.Fleet.Warnings)
+		p.others.EnterFleet(p.lineup.Fleet)
+		p.env.warnOf(p.lineup.Fleet.Warnings)
 	}
-	if b.channels, err = newLiveChannels(b.env, b.lineup, demand); err != nil {
+	if p.channels, err = newLiveChannels(p.env, p.lineup, demand); err != nil {
 		return nil, err
 	}
-	transcoder.bind(b.channels.transcoder)
-	b.lineup.Catalog = b.catalog.Catalog
-	b.env.onPrepare(b.channels.refuseLosses)
-	later.checker.bind(&settingsChecker{layers: b.Settings.Layers, channels: b.channels,
-		encryption: b.encryption.service, edge: later.edge})
+	transcoder.bind(p.channels.transcoder)
+	p.lineup.Catalog = p.catalog.Catalog
+	p.env.onPrepare(p.channels.refuseLosses)
+	later.checker.bind(&settingsChecker{layers: p.Settings.Layers, channels: p.channels,
+		encryption: p.encryption.service, edge: later.edge})
 	return serveFleet, nil
 }
 
 // servePeer lets the origin be one of a pair. If it starts as one, readiness waits for the catch-up.
-func (b *Part) servePeer(cfg *config.Peer, replica replication, mover *storemove.Mover) (err error) {
-	peer := b.others.Peer
-	if !b.others.InFleet { // a fleet has both among its nodes
-		b.Health.OtherNodes = peer.Reachable
+func (p *Part) servePeer(cfg *config.Peer, replica replication, mover *storemove.Mover) (err error) {
+	peer := p.others.Peer
+	if !p.others.InFleet { // a fleet has both among its nodes
+		p.Health.OtherNodes = peer.Reachable
 	}
-	b.LiveAddrs = append(b.LiveAddrs, func(a *core.Addrs) {
+	p.DynamicAddrs = append(p.DynamicAddrs, func(a *core.Addrs) {
 		switch now := peer.Connection(); {
 		case now == nil:
-		case b.isBehindEdge():
+		case p.isBehindEdge():
 			a.OriginPeer = now.Addr
 		default:
 			a.Peers = now.Addr
 		}
 	})
 	if cfg.On() {
-		b.State.CaughtUp.Store(new(func() bool { return peer.Status().Ready }))
+		p.State.CaughtUp.Store(new(func() bool { return peer.Status().Ready }))
 	}
 	router := &pairRouter{
-		machine:    b.PeerMachine(),
-		secrets:    b.PeerSecrets(),
-		encryption: b.encryption.service,
+		machine:    p.PeerMachine(),
+		secrets:    p.PeerSecrets(),
+		encryption: p.encryption.service,
 		mover:      mover,
-		preview:    web.HandlerFunc(b.channels.transcoder.PreviewForPeer),
-		profiles:   b.profiles,
-		origin:     b.channels.origin.PeerHandler(),
+		preview:    web.HandlerFunc(p.channels.transcoder.PreviewForPeer),
+		profiles:   p.profiles,
+		origin:     p.channels.origin.PeerHandler(),
 	}
-	b.pair, err = openPairLink(b.env, cfg, pairOptions{
+	p.pair, err = openPairLink(p.env, cfg, pairOptions{
 		client:     peer,
 		replica:    replica,
 		handler:    router,
-		channels:   b.channels,
-		encryption: b.encryption,
+		channels:   p.channels,
+		encryption: p.encryption,
 	})
 	return err
 }
 
 // serveTitles runs the channels, the videos, the schedules and the outputs. It returns the handler of all titles.
-func (b *Part) serveTitles(cfg *config.Origin, later *lateParts) (web.Handler, error) {
-	own := b.channels.origin
-	b.Life.Background("timers", own.Run)
-	b.sharePast()
-	public, err := b.videos.serve(b.env, own, b.others.Fleet)
+func (p *Part) serveTitles(cfg *config.Origin, later *lateParts) (web.Handler, error) {
+	own := p.channels.origin
+	p.Life.Background("timers", own.Run)
+	p.sharePast()
+	public, err := p.videos.serve(p.env, own, p.others.Fleet)
 	if err != nil {
 		return nil, err
 	}
-	b.jobs, err = runVideoJobs(b.env, cfg, jobsOptions{
-		addImage:   b.catalog.AddImage,
+	p.jobs, err = runVideoJobs(p.env, cfg, jobsOptions{
+		addImage:   p.catalog.AddImage,
 		origin:     own,
-		videos:     b.videos,
-		catalog:    b.catalog.Catalog,
-		encryption: b.encryption.service,
-		records:    b.records,
-		bucket:     b.stores.bucket,
-		fleet:      b.others.Fleet,
+		videos:     p.videos,
+		catalog:    p.catalog.Catalog,
+		encryption: p.encryption.service,
+		records:    p.records,
+		bucket:     p.stores.bucket,
+		fleet:      p.others.Fleet,
 	})
 	if err != nil {
 		return nil, err
 	}
-	later.jobs.bind(b.jobs)
-	if err := b.schedules.load(b.env, cfg, public, b.listings); err != nil {
+	later.jobs.bind(p.jobs)
+	if err := p.schedules.load(p.env, cfg, public, p.listings); err != nil {
 		return nil, err
 	}
-	public = b.schedules.Viewers(public)
+	public = p.schedules.Viewers(public)
 	finder := &programmeSource{Handler: public}
 	later.finder.bind(finder)
-	b.outputs = pushOutputs(b.env, &outputPlan{lineup: b.lineup, playout: b.schedules.Playout, others: b.others}, finder)
-	if f := b.others.Fleet; f != nil {
-		public = b.schedules.withGeneration(f, public)
+	p.outputs = pushOutputs(p.env, &outputPlan{lineup: p.lineup, playout: p.schedules.Playout, others: p.others}, finder)
+	if f := p.others.Fleet; f != nil {
+		public = p.schedules.withGeneration(f, public)
 	}
-	b.schedules.air(b.env, b.lineup, b.listings)
+	p.schedules.air(p.env, p.lineup, p.listings)
 	return public, nil
 }
 
 // serveCatalog lets operators and partners' lists change what is listed. It returns next with what apps read.
-func (b *Part) serveCatalog(cfg *config.Origin, next web.Handler) (web.Handler, error) {
-	b.env.route(admin.CatalogRoutes(b.catalog.Catalog)...)
-	b.env.route(admin.ScheduleRoutes(b.schedules.Playout, b.listings.Scheduler(b.records.store), b.catalog.Catalog)...)
-	serveSources(b.env, sourcesOptions{
-		store:    b.sources,
-		records:  b.records,
-		others:   b.others,
-		channels: b.channels,
-		listings: b.listings,
-		packages: b.subscribers.Packages,
+func (p *Part) serveCatalog(cfg *config.Origin, next web.Handler) (web.Handler, error) {
+	p.env.route(admin.CatalogRoutes(p.catalog.Catalog)...)
+	p.env.route(admin.ScheduleRoutes(p.schedules.Playout, p.listings.Scheduler(p.records.store), p.catalog.Catalog)...)
+	serveSources(p.env, sourcesOptions{
+		store:    p.sources,
+		records:  p.records,
+		others:   p.others,
+		channels: p.channels,
+		listings: p.listings,
+		packages: p.subscribers.Packages,
 	})
-	next = b.catalog.Catalog.Replays(next)
+	next = p.catalog.Catalog.Replays(next)
 	if cfg.Catalog.Serve {
-		next = b.catalog.Catalog.Viewers(next)
+		next = p.catalog.Catalog.Viewers(next)
 	}
-	b.env.warnOf(b.catalog.Catalog.Warnings)
-	b.Life.Background("catalogue", b.catalog.Catalog.Run)
-	b.Life.Background("backlog of the catalogue", b.catalog.Run)
-	if b.others.InFleet {
-		b.Life.Background("listings for the fleet", b.lineup.ReportGone)
+	p.env.warnOf(p.catalog.Catalog.Warnings)
+	p.Life.Background("catalogue", p.catalog.Catalog.Run)
+	p.Life.Background("backlog of the catalogue", p.catalog.Run)
+	if p.others.InFleet {
+		p.Life.Background("listings for the fleet", p.lineup.ReportGone)
 	}
 
-	logos, err := b.catalog.OpenImages(next)
+	logos, err := p.catalog.OpenImages(next)
 	if err != nil {
 		return nil, err
 	}
-	b.Life.OnStopBounded("images", logos.Close)
-	b.env.route(admin.ImageRoutes(logos)...)
+	p.Life.OnStopBounded("images", logos.Close)
+	p.env.route(admin.ImageRoutes(logos)...)
 	return logos.Viewers(next), nil
 }
 
 // openDirectory makes the rights, and the server that sends edges the channels, their rules and the settings.
-func (b *Part) openDirectory(cfg *config.Origin, later *late[territories.Registry]) *directory.Server {
-	b.rights = b.serveRights(cfg)
-	later.bind(b.rights)
-	source := b.titles.Directory(b.others.Fleet)
-	source = b.encryption.service.Announcing(source)
-	source = b.rights.Announcing(source, b.encryption.service.HasHeard)
-	source = b.removals.Announcing(source)
-	source = b.Settings.Announcing(source, b.env.config)
-	source = b.watermarks.Announcing(source, func() []string { return reports.SecretsOfEdges(b.env.config()) })
+func (p *Part) openDirectory(cfg *config.Origin, later *late[territories.Registry]) *directory.Server {
+	p.rights = p.serveRights(cfg)
+	later.bind(p.rights)
+	source := p.titles.Directory(p.others.Fleet)
+	source = p.encryption.service.Announcing(source)
+	source = p.rights.Announcing(source, p.encryption.service.HasHeard)
+	source = p.removals.Announcing(source)
+	source = p.Settings.Announcing(source, p.env.config)
+	source = p.watermarks.Announcing(source, func() []string { return reports.SecretsOfEdges(p.env.config()) })
 	return directory.NewServer(reports.Announcing(source))
 }
 
-func (b *Part) serveViewers(cfg *config.Origin, public web.Handler, dir *directory.Server,
+func (p *Part) serveViewers(cfg *config.Origin, public web.Handler, dir *directory.Server,
 	stragglers *secrets.Stragglers) (err error) {
-	b.delivery, err = openDelivery(b.env, cfg, deliveryOptions{
-		media:       b.rights.Marking(b.channels.viewers(public)),
-		keys:        b.keys,
+	p.delivery, err = openDelivery(p.env, cfg, deliveryOptions{
+		media:       p.rights.Marking(p.channels.viewers(public)),
+		keys:        p.keys,
 		directory:   dir,
-		subscribers: b.subscribers.Feed,
-		profiles:    b.profiles,
-		reports:     &b.Reports,
+		subscribers: p.subscribers.Feed,
+		profiles:    p.profiles,
+		reports:     &p.Reports,
 		stragglers:  stragglers,
-		endless:     &b.State.Endless,
-		carried:     b.Carried,
-		handover:    b.o.Handover,
-		private:     b.o.Private,
+		endless:     &p.State.Endless,
+		tsStreams:   p.TSStreams,
+		handover:    p.o.Handover,
+		private:     p.o.Private,
 	})
 	if err != nil {
 		return err
 	}
-	b.Addrs.Viewers, b.Addrs.ViewersTLS = b.delivery.listeners.Addrs()
-	outside.AddOwn(strings.TrimPrefix(config.LocalURL(b.Addrs.Viewers), "http://")) // for the edge of this process
+	p.Addrs.Viewers, p.Addrs.ViewersTLS = p.delivery.listeners.Addrs()
+	outside.AddOwn(strings.TrimPrefix(config.LocalURL(p.Addrs.Viewers), "http://")) // for the edge of this process
 	return nil
 }
 
 // serveAPI completes the API, once all parts have added their routes. In a fleet, the right origin serves each request.
-func (b *Part) serveAPI() {
-	own := admin.ChannelRoutes(b.channels.origin, b.channels.transcoder)
-	own = admin.WithConfirmation(own, b.channels.transcoder)
-	own = admin.WithCosts(own, b.channels.transcoder)
-	own = admin.WithSchedules(own, b.schedules.Playout, b.listings.Scheduler(b.records.store))
-	own, rest := b.encryption.serve(b.env, own, b.env.routes)
-	own = admin.WithOutputs(own, b.outputs.Status)
-	forwarder := newForwarder(b.Log, b.lineup, b.records.database, b.jobs.queue)
-	b.api = append(own, rest...)
+func (p *Part) serveAPI() {
+	own := admin.ChannelRoutes(p.channels.origin, p.channels.transcoder)
+	own = admin.WithConfirmation(own, p.channels.transcoder)
+	own = admin.WithCosts(own, p.channels.transcoder)
+	own = admin.WithSchedules(own, p.schedules.Playout, p.listings.Scheduler(p.records.store))
+	own, rest := p.encryption.serve(p.env, own, p.env.routes)
+	own = admin.WithOutputs(own, p.outputs.Status)
+	forwarder := newForwarder(p.Log, p.lineup, p.records.database, p.jobs.queue)
+	p.api = append(own, rest...)
 	if forwarder.Fleet != nil {
-		b.api = forwarder.Routes(b.api)
+		p.api = forwarder.Routes(p.api)
 	}
-	b.api = admin.WithBatch(b.api, b.channels.transcoder, forwarder)
-	b.api = admin.WithSummaries(b.api, b.lineup.Listed)
+	p.api = admin.WithBatch(p.api, p.channels.transcoder, forwarder)
+	p.api = admin.WithSummaries(p.api, p.lineup.Listed)
 }
 
 // dismissWaiting ends the requests that wait for a playlist, a directory or a change of subscribers.
-func (b *Part) dismissWaiting(context.Context) error {
-	b.channels.origin.Dismiss()
-	b.schedules.Dismiss()
-	b.delivery.dismiss()
+func (p *Part) dismissWaiting(context.Context) error {
+	p.channels.origin.Dismiss()
+	p.schedules.Dismiss()
+	p.delivery.dismiss()
 	return nil
 }
 
 // serveIngest opens all ways in for media: the folder, HTTP, the channels' inputs, RTMP and SRT.
-func (b *Part) serveIngest(cfg *config.Origin) (err error) {
-	if err := b.channels.watchFolder(b.env, &cfg.Ingest); err != nil {
+func (p *Part) serveIngest(cfg *config.Origin) (err error) {
+	if err := p.channels.watchFolder(p.env, &cfg.Ingest); err != nil {
 		return err
 	}
-	auth := newEncoderAuth(b.env.config, &b.publishers, b.jobs.queue)
-	chain := b.channels.ingest.withPieces(auth.pieces)
-	chain = chain.withScheduleCheck(b.schedules.Playout)
-	chain, encoders := chain.withSettings(b.Settings.Keeper, auth)
-	chain = chain.withPictureKey(b.watermarks, auth)
-	chain = chain.withReports(&b.Reports, auth)
-	b.Addrs.Ingest, err = chain.serve(b.env, &cfg.Ingest)
+	auth := newEncoderAuth(p.env.config, &p.publishers, p.jobs.queue)
+	chain := p.channels.ingest.withPieces(auth.pieces)
+	chain = chain.withScheduleCheck(p.schedules.Playout)
+	chain, encoders := chain.withSettings(p.Settings.Keeper, auth)
+	chain = chain.withPictureKey(p.watermarks, auth)
+	chain = chain.withReports(&p.Reports, auth)
+	p.Addrs.Ingest, err = chain.serve(p.env, &cfg.Ingest)
 	if err != nil {
 		return err
 	}
-	b.Life.OnStop("endless uploads", func(context.Context) error {
-		b.channels.origin.Leave()
+	p.Life.OnStop("endless uploads", func(context.Context) error {
+		p.channels.origin.Leave()
 		return nil
 	})
-	b.Life.OnStop("requests for settings", encoders.Dismiss)
-	b.channels.encode(b.env, &cfg.Peer, b.records)
-	g := &publishers.Gate{Publishers: b.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: b.channels.transcoder}
+	p.Life.OnStop("requests for settings", encoders.Dismiss)
+	p.channels.encode(p.env, &cfg.Peer, p.records)
+	g := &publishers.Gate{Publishers: p.publishers.All, Open: !cfg.Ingest.Keyed(), Transcoder: p.channels.transcoder}
 	var ofEdge func() *tls.Config
-	if b.edge != nil {
-		ofEdge = func() *tls.Config { return b.edge.get().TLS() } // not called before Run
+	if p.edge != nil {
+		ofEdge = func() *tls.Config { return p.edge.get().TLS() } // not called before Run
 	}
-	return transcoding.ServePublishers(b.Node, cfg, g, b.delivery.listeners, ofEdge)
+	return transcoding.ServePublishers(p.Node, cfg, g, p.delivery.listeners, ofEdge)
 }
 
-// sharePast offers the origin's DVR, its assets and what its schedules have aired to the other origins of its fleet.
-func (b *Part) sharePast() {
-	o, own := b.others, b.channels.origin
+// sharePast offers the origin's DVR, its recordings and what its schedules have aired to the other origins of its fleet.
+func (p *Part) sharePast() {
+	o, own := p.others, p.channels.origin
 	if o.Fleet == nil {
 		return
 	}
-	b.Life.Background("other origins of the fleet", o.Siblings.Run)
+	p.Life.Background("other origins of the fleet", o.Siblings.Run)
 	o.Fleet.Offer(fleet.Recorded, own.FleetHandler())
-	o.Fleet.Offer(fleet.Schedules, b.schedules.Shared())
-	b.env.warnOf(own.AssetWarnings)
+	o.Fleet.Offer(fleet.Schedules, p.schedules.Shared())
+	p.env.warnOf(own.AssetWarnings)
 }
 
 // newForwarder returns how the right origin of the fleet serves the API, if the origin of l is in one.
@@ -537,9 +537,9 @@ func newForwarder(log *slog.Logger, l *channels.Lineup, db *postgres.Store, q *j
 }
 
 // pauseTunnels has the connections of joined machines wait for the next node, since this one's services are about to close.
-func (b *Part) pauseTunnels(context.Context) error {
-	if b.State.Restarting() && b.Transport != nil {
-		b.Transport.StopAccepting()
+func (p *Part) pauseTunnels(context.Context) error {
+	if p.State.Restarting() && p.Transport != nil {
+		p.Transport.StopAccepting()
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // openContentKeys makes the content keys, which [delivery] hands to edges behind the access check.
-func openContentKeys(env *originEnv, cfg *config.Origin, ledger *secrets.Ledger, r *recordStore,
+func openContentKeys(env *partEnv, cfg *config.Origin, ledger *secrets.Ledger, r *recordStore,
 	others *peers.Origins, titles *late[titleindex.Index]) (*drm.Keys, error) {
 	var settings atomic.Pointer[drm.Settings]
 	settings.Store(secrets.KeySettings(cfg, ledger))
@@ -37,7 +37,7 @@ func openContentKeys(env *originEnv, cfg *config.Origin, ledger *secrets.Ledger,
 }
 
 // runContentKeys keeps the keys current while the node runs. f is nil outside a fleet.
-func runContentKeys(env *originEnv, k *drm.Keys, f *fleet.Fleet) {
+func runContentKeys(env *partEnv, k *drm.Keys, f *fleet.Fleet) {
 	env.life.Background("content keys", func(ctx context.Context) error {
 		for f != nil && !f.Started() { // the secret may have to come from its other origins
 			if !backoff.Sleep(ctx, 20*time.Millisecond) {

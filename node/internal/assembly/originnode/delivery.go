@@ -49,12 +49,12 @@ type deliveryOptions struct {
 	reports     *core.Reports
 	stragglers  *secrets.Stragglers
 	endless     *progressive.Group
-	carried     *wire.Streams   // of the node's viewers
+	tsStreams   *wire.Streams   // of the node's viewers
 	handover    *handover.Table // nil: the node has no edge
 	private     bool            // as in Options
 }
 
-func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *delivery, err error) {
+func openDelivery(env *partEnv, cfg *config.Origin, o deliveryOptions) (d *delivery, err error) {
 	d = &delivery{deliveryOptions: o, log: env.log, config: env.config}
 	address := cfg.Listen
 	if o.private {
@@ -70,14 +70,14 @@ func openDelivery(env *originEnv, cfg *config.Origin, o deliveryOptions) (d *del
 		handler = o.handover.Server(handler)
 	}
 	d.unguarded = o.keys.ToEdges(presence.HoldPlayers(o.endless.Viewers(o.media)))
-	d.unguarded = o.reports.Taking(d.unguarded, d.trustOfEdge)
+	d.unguarded = o.reports.Receiver(d.unguarded, d.trustOfEdge)
 	if o.profiles != nil {
 		d.unguarded = o.profiles.Before(d.unguarded)
 	}
 	d.guard(cfg.Access)
 	d.server = wire.FastOptions{Handler: handler, Log: env.log, Registerer: env.registry, Balancer: d.isBalancer}
 	if o.handover == nil { // else the edge has the viewers
-		d.server.Streams = o.carried
+		d.server.Streams = o.tsStreams
 	}
 	return d, d.listeners.Serve(env.life, d.server, listeners.OriginLimits(cfg), listeners.Identity{TLS: &cfg.TLS})
 }

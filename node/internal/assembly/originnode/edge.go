@@ -20,22 +20,22 @@ type LocalEdge struct {
 }
 
 // AttachEdge gives the origin the edge of its node, before that runs.
-func (b *Part) AttachEdge(e LocalEdge) {
-	b.lineup.Edge = e.Config
-	b.edge.bind(&e)
+func (p *Part) AttachEdge(e LocalEdge) {
+	p.lineup.Edge = e.Config
+	p.edge.bind(&e)
 }
 
 // OuterServer returns the place for a further listener like the origin's own, and the options of that one's server.
-func (b *Part) OuterServer() (*lifecycle.Slot, wire.FastOptions) {
-	return b.delivery.outerSlot, b.delivery.server
+func (p *Part) OuterServer() (*lifecycle.Slot, wire.FastOptions) {
+	return p.delivery.outerSlot, p.delivery.server
 }
 
 // AsMember returns what the node's member needs of the origin. The caller adds what only it knows.
-func (b *Part) AsMember() *membership.Origin {
-	o := &membership.Origin{Records: b.records.store, Sync: b.records.sync, Publishers: &b.publishers,
-		Operators: b.Admin.Accounts, LacksMedia: b.titles.LacksMedia, InSync: b.records.isInSync}
-	if b.others.Fleet != nil {
-		o.Fleet = b.others.Fleet
+func (p *Part) AsMember() *membership.Origin {
+	o := &membership.Origin{Records: p.records.store, Sync: p.records.sync, Publishers: &p.publishers,
+		Operators: p.Admin.Accounts, LacksMedia: p.titles.LacksMedia, InSync: p.records.isInSync}
+	if p.others.Fleet != nil {
+		o.Fleet = p.others.Fleet
 	}
 	return o
 }
@@ -45,13 +45,13 @@ const placeWithin = 2 * time.Second
 
 // PlaceChannels gives the channels of a restarted origin of a fleet their place, before its edge accepts
 // the viewers who have waited. They would receive 503, at which some players give up.
-func (b *Part) PlaceChannels() {
-	if !b.Sockets.Inherited() || b.others.Fleet == nil {
+func (p *Part) PlaceChannels() {
+	if !p.Sockets.Inherited() || p.others.Fleet == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), placeWithin)
 	defer cancel()
-	for _, name := range b.channels.origin.RunningChannels() {
-		_ = b.others.Fleet.Place(ctx, name, nil) // the fleet tries again, and warns
+	for _, name := range p.channels.origin.RunningChannels() {
+		_ = p.others.Fleet.Place(ctx, name, nil) // the fleet tries again, and warns
 	}
 }

@@ -47,7 +47,7 @@ type encryptionOptions struct {
 	finder   *late[programmeSource] // of all titles, in the clear
 }
 
-func openEncryption(env *originEnv, cfg *config.Origin, o encryptionOptions) (*titleEncryption, error) {
+func openEncryption(env *partEnv, cfg *config.Origin, o encryptionOptions) (*titleEncryption, error) {
 	e := &titleEncryption{encryptionOptions: o}
 	p, err := e.openPolicy(cfg, env.log)
 	if err != nil {
@@ -122,8 +122,8 @@ func (e *titleEncryption) witness(cfg *config.Origin, log *slog.Logger) (policy.
 		recorded[r.Key] = true
 	}
 	w.Had = func(video string) bool {
-		_, isAsset := e.videos.get().assets.Asset(video)
-		return recorded[video] || isAsset || e.videos.get().library.IsInFormer(video)
+		_, isRecording := e.videos.get().recordings.Asset(video)
+		return recorded[video] || isRecording || e.videos.get().library.IsInFormer(video)
 	}
 	return w, nil
 }
@@ -137,7 +137,7 @@ func (e *titleEncryption) forgetPeer() {
 
 // serve watches the titles while the node runs. It returns the routes about channels and all other routes with the
 // encryption of their titles, and adds its own to the others.
-func (e *titleEncryption) serve(env *originEnv, ofChannels, others []admin.Route) (_, _ []admin.Route) {
+func (e *titleEncryption) serve(env *partEnv, ofChannels, others []admin.Route) (_, _ []admin.Route) {
 	s := e.service
 	a := admin.Encryption{Policy: s.Policy, Catalog: e.catalog.get(), Keys: e.keys,
 		CheckName: config.CheckChannelName, Problem: s.WhyNotEncrypted}

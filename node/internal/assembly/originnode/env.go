@@ -14,9 +14,9 @@ import (
 	"weir/origin"
 )
 
-// An originEnv is what every part of an origin is made with, and where it registers what it adds to the node. The order
+// A partEnv is what every part of an origin is made with, and where it registers what it adds to the node. The order
 // of registration is kept. No part can reach another through it.
-type originEnv struct {
+type partEnv struct {
 	log      *slog.Logger
 	registry health.Metrics
 	life     *lifecycle.Lifecycle
@@ -32,21 +32,21 @@ type originEnv struct {
 }
 
 // route adds operations to the API.
-func (e *originEnv) route(routes ...admin.Route) { e.routes = append(e.routes, routes...) }
+func (e *partEnv) route(routes ...admin.Route) { e.routes = append(e.routes, routes...) }
 
 // shareWithPeer adds to what the origins of a pair keep the same.
-func (e *originEnv) shareWithPeer(s origin.Shared) { e.shared = append(e.shared, s) }
+func (e *partEnv) shareWithPeer(s origin.Shared) { e.shared = append(e.shared, s) }
 
 // warnOf adds sources of the warnings that /-/ready shows.
-func (e *originEnv) warnOf(warners ...func() problem.List) { e.warners = append(e.warners, warners...) }
+func (e *partEnv) warnOf(warners ...func() problem.List) { e.warners = append(e.warners, warners...) }
 
 // onPrepare adds a step that may refuse a reload.
-func (e *originEnv) onPrepare(prepare func(c *reload.Changes, next *config.Origin) error) {
+func (e *partEnv) onPrepare(prepare func(c *reload.Changes, next *config.Origin) error) {
 	e.preparers = append(e.preparers, prepare)
 }
 
 // onReload adds a step that cannot fail. It runs once all parts have accepted the config.
-func (e *originEnv) onReload(apply func(next *config.Origin)) {
+func (e *partEnv) onReload(apply func(next *config.Origin)) {
 	e.onPrepare(func(c *reload.Changes, next *config.Origin) error {
 		c.Add(func() { apply(next) }, nil)
 		return nil
@@ -54,7 +54,7 @@ func (e *originEnv) onReload(apply func(next *config.Origin)) {
 }
 
 // prepare gets the registered steps of a reload ready.
-func (e *originEnv) prepare(c *reload.Changes, next *config.Origin) error {
+func (e *partEnv) prepare(c *reload.Changes, next *config.Origin) error {
 	for _, prepare := range e.preparers {
 		if err := prepare(c, next); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (e *originEnv) prepare(c *reload.Changes, next *config.Origin) error {
 	return nil
 }
 
-func (e *originEnv) warnings() (all problem.List) {
+func (e *partEnv) warnings() (all problem.List) {
 	for _, warnings := range e.warners {
 		all = append(all, warnings()...)
 	}

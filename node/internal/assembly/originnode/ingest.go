@@ -72,7 +72,7 @@ func (in ingestChain) withSettings(k *settings.Keeper, auth *encoderAuth) (inges
 
 // withReports takes the reports of encoders.
 func (in ingestChain) withReports(p *core.Reports, auth *encoderAuth) ingestChain {
-	return ingestChain{handler: p.Taking(in.handler, auth.trust), beforeBody: func(req *web.Request) error {
+	return ingestChain{handler: p.Receiver(in.handler, auth.trust), beforeBody: func(req *web.Request) error {
 		if req.Path == reports.OriginPath && (auth.isEncoder(req) || reports.AsksLogouts(req)) {
 			return nil
 		}
@@ -81,7 +81,7 @@ func (in ingestChain) withReports(p *core.Reports, auth *encoderAuth) ingestChai
 }
 
 // serve serves the listener that encoders push to, and returns its address.
-func (in ingestChain) serve(env *originEnv, cfg *config.Ingest) (addr string, _ error) {
+func (in ingestChain) serve(env *partEnv, cfg *config.Ingest) (addr string, _ error) {
 	ln, err := listeners.OpenPort(env.life, listen.Options{Key: "ingest.listen", Address: cfg.Address(), Sockets: env.sockets, Log: env.log}, listeners.TunnelOf(env.transport, membership.Ingest))
 	if err != nil {
 		return "", err

@@ -28,7 +28,7 @@ import (
 	"weir/origin/jobs"
 )
 
-// videoJobs adds videos, and keeps their names apart from those of assets.
+// videoJobs adds videos, and keeps their names apart from those of recordings.
 type videoJobs struct {
 	jobsOptions
 	queue *jobs.Queue
@@ -46,12 +46,12 @@ type jobsOptions struct {
 }
 
 // runVideoJobs runs the queue that makes videos, and lets operators and the fleet reach it.
-func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJobs, error) {
+func runVideoJobs(env *partEnv, cfg *config.Origin, with jobsOptions) (*videoJobs, error) {
 	p := &videoJobs{jobsOptions: with}
 	o := jobs.Options{
 		Room:       jobs.Room{FS: disk.OS(), Dir: cfg.Store.Dir, KeepFree: int64(cfg.Store.KeepFree)},
 		Library:    p.videos.library,
-		Transcoder: transcoding.FilmTranscoder(cfg, env.log),
+		Transcoder: transcoding.VideoTranscoder(cfg, env.log),
 		Settings:   func() jobs.Settings { return jobSettings(&env.config().VOD) },
 		Partner:    p.videos.partner,
 		Protect:    p.encryption.ProtectUpload,
@@ -62,11 +62,11 @@ func runVideoJobs(env *originEnv, cfg *config.Origin, with jobsOptions) (*videoJ
 		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
 	}
 	if cfg.VOD.OnOrigin {
-		o.Workers = transcoding.FilmWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit())
+		o.Workers = transcoding.VideoWorkers(cfg, runtime.GOMAXPROCS(0), resources.MemoryLimit())
 	}
 	if p.fleet != nil {
 		o.Fleet = &jobs.Fleet{Name: p.fleet.Name(), Database: p.records.database, Bucket: p.bucket,
-			Alive: p.fleet.Alive, Takes: config.HasFFmpeg(cfg)}
+			Alive: p.fleet.Alive, Takes: cfg.HasFFmpeg()}
 	}
 	q, err := jobs.Open(o)
 	if err != nil {
@@ -119,7 +119,7 @@ func (p *videoJobs) MakeAsset(ctx context.Context, r origin.AssetRequest) (origi
 }
 
 // Assets implements [admin.Assets].
-func (p *videoJobs) Assets() []origin.AssetInfo { return p.videos.assets.Assets() }
+func (p *videoJobs) Assets() []origin.AssetInfo { return p.videos.recordings.Assets() }
 
 // RemoveAssetByID implements [admin.Assets].
 func (p *videoJobs) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
@@ -128,7 +128,7 @@ func (p *videoJobs) RemoveAssetByID(name, id string) error { return p.origin.Rem
 func (p *videoJobs) Films() (all []api.Film, known bool) {
 	known = p.videos.library.Loaded()
 	for _, i := range p.videos.library.List() {
-		all = append(all, filmOf(i))
+		all = append(all, videoOf(i))
 	}
 	return all, known
 }
@@ -136,7 +136,7 @@ func (p *videoJobs) Films() (all []api.Film, known bool) {
 // Film implements [admin.Films].
 func (p *videoJobs) Film(name string) (api.Film, bool) {
 	i, found := p.videos.library.Get(name)
-	return filmOf(i), found
+	return videoOf(i), found
 }
 
 // Listed implements [admin.Films].
@@ -145,21 +145,21 @@ func (p *videoJobs) Listed(byName bool) ([]catalog.Item, bool) {
 	return all, known && p.videos.library.Loaded()
 }
 
-func filmOf(i film.Info) api.Film {
+func videoOf(i film.Info) api.Film {
 	return api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
 		Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Subtitles: i.Subtitles, Poster: i.Poster, Made: i.Made}
 }
 
 // RemoveFilm implements [admin.Films].
 func (p *videoJobs) RemoveFilm(ctx context.Context, name, version string) (bool, error) {
-	isAsset := slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name })
-	return removeFilm(ctx, p.videos.library, name, version, isAsset)
+	isRecording := slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name })
+	return removeVideo(ctx, p.videos.library, name, version, isRecording)
 }
 
-// removeFilm also removes a video that is not listed: its record is lost, or another origin has just written it.
-func removeFilm(ctx context.Context, library *film.Library, name, version string, isAsset bool) (bool, error) {
+// removeVideo also removes a video that is not listed: its record is lost, or another origin has just written it.
+func removeVideo(ctx context.Context, library *film.Library, name, version string, isRecording bool) (bool, error) {
 	switch _, listed := library.Get(name); {
-	case isAsset && !listed: // an asset does not wait for the bucket
+	case isRecording && !listed: // a recording does not wait for the bucket
 		return false, nil
 	case !library.Loaded():
 		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of videos has not been read yet: weir status says why")

@@ -10,7 +10,7 @@ import (
 )
 
 // The operator can remove a film that is in the store and not in this origin's list.
-func TestAFilmIsRemovedThoughNotListed(t *testing.T) {
+func TestAVideoIsRemovedThoughNotListed(t *testing.T) {
 	store := blob.NewMemory()
 	own, err1 := film.New(film.Options{Store: store})
 	other, err2 := film.New(film.Options{Store: store})
@@ -27,9 +27,9 @@ func TestAFilmIsRemovedThoughNotListed(t *testing.T) {
 	}, nil); err != nil {
 		t.Fatal(err)
 	}
-	f := func(name string, isAsset, want bool) {
+	f := func(name string, isRecording, want bool) {
 		t.Helper()
-		if removed, err := removeFilm(t.Context(), own, name, "", isAsset); err != nil || removed != want {
+		if removed, err := removeVideo(t.Context(), own, name, "", isRecording); err != nil || removed != want {
 			t.Errorf("%s: removed %v, %v; want %v", name, removed, err, want)
 		}
 	}

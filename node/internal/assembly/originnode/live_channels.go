@@ -32,7 +32,7 @@ type liveChannels struct {
 }
 
 // newLiveChannels takes a lineup that has its origin, and its fleet if there is one.
-func newLiveChannels(env *originEnv, l *channels.Lineup, demand *channels.Demand) (c *liveChannels, err error) {
+func newLiveChannels(env *partEnv, l *channels.Lineup, demand *channels.Demand) (c *liveChannels, err error) {
 	o := l.Origin
 	c = &liveChannels{log: env.log, origin: o, lineup: l, demand: demand, folderIngest: o.LocalIngest(),
 		ingest: ingestChain{handler: o.Ingest(), beforeBody: o.BeforeBody}}
@@ -74,7 +74,7 @@ func (c *liveChannels) followPeer(ctx context.Context) error {
 }
 
 // watchFolder publishes what encoders write into a directory, if one is configured.
-func (c *liveChannels) watchFolder(env *originEnv, cfg *config.Ingest) error {
+func (c *liveChannels) watchFolder(env *partEnv, cfg *config.Ingest) error {
 	if cfg.Watch.Dir == "" {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (c *liveChannels) watchFolder(env *originEnv, cfg *config.Ingest) error {
 }
 
 // encode runs the channels that have inputs while the node runs.
-func (c *liveChannels) encode(env *originEnv, peer *config.Peer, r *recordStore) {
+func (c *liveChannels) encode(env *partEnv, peer *config.Peer, r *recordStore) {
 	run := c.transcoder.Run
 	if peer.On() {
 		run = func(ctx context.Context) error { return c.transcoder.RunPaired(ctx, r.pulled) }

@@ -24,7 +24,7 @@ func exportUnencryptable(reg prometheus.Registerer, count func() int) {
 }
 
 // exportOriginLimits lets the monitor compare an origin with the config that is in force.
-func exportOriginLimits(env *originEnv) {
+func exportOriginLimits(env *partEnv) {
 	health.ExportOriginLimits(env.registry,
 		func() float64 { return float64(env.config().Ingest.MaxChannels) },
 		func() float64 { return float64(env.config().Store.KeepFree) })

@@ -50,34 +50,34 @@ type Options struct {
 
 // New makes the parts of an origin in n. After an error the caller closes n.
 func New(n *core.Node, o Options) (*Part, error) {
-	b := &Part{Node: n, o: o}
-	b.Name = "origin"
-	b.live = reload.Live[config.Origin]{Prepare: b.prepare, Secrets: n.Secrets.Ledger.Origin, CheckOpen: (*config.Origin).CheckOpen}
-	b.o.Config = b.live.Start(o.Config)
-	b.env = &originEnv{log: n.Log, registry: n.Registry, life: n.Life, sockets: n.Sockets, config: b.live.Get, transport: n.Transport}
-	if b.isBehindEdge() {
-		b.edge = new(late[LocalEdge])
+	p := &Part{Node: n, o: o}
+	p.Name = "origin"
+	p.live = reload.Config[config.Origin]{Prepare: p.prepare, Secrets: n.Secrets.Ledger.Origin, CheckOpen: (*config.Origin).CheckOpen}
+	p.o.Config = p.live.Start(o.Config)
+	p.env = &partEnv{log: n.Log, registry: n.Registry, life: n.Life, sockets: n.Sockets, config: p.live.Get, transport: n.Transport}
+	if p.isBehindEdge() {
+		p.edge = new(late[LocalEdge])
 	}
-	return b, b.assemble(&lateParts{edge: b.edge})
+	return p, p.assemble(&lateParts{edge: p.edge})
 }
 
-// InForce returns the origin's config, through which it is reloaded.
-func (b *Part) InForce() *reload.Live[config.Origin] { return &b.live }
+// Config returns the origin's config, through which it is reloaded.
+func (p *Part) Config() *reload.Config[config.Origin] { return &p.live }
 
 // Role returns what the origin gives its node. It is called once.
-func (b *Part) Role() core.Role {
-	return core.Role{Admin: b.adminOptions(), Viewers: b.delivery.listeners,
-		Exposure: func() core.Exposure { return core.OriginExposure(b.live.Get()) },
-		Drain:    func() config.Drain { return b.live.Get().Drain }}
+func (p *Part) Role() core.Role {
+	return core.Role{Admin: p.adminOptions(), Viewers: p.delivery.listeners,
+		Exposure: func() core.Exposure { return core.OriginExposure(p.live.Get()) },
+		Drain:    func() config.Drain { return p.live.Get().Drain }}
 }
 
-// Part assembles the parts of an origin, and changes them at a reload. The parts do not know it: each receives
+// A Part is the origin of a node. It assembles the parts of that origin, and changes them at a reload. The parts do not know it: each receives
 // the ones that it needs.
 type Part struct {
 	*core.Node
 	o    Options
-	live reload.Live[config.Origin]
-	env  *originEnv
+	live reload.Config[config.Origin]
+	env  *partEnv
 	edge *late[LocalEdge] // nil: the node has none
 
 	// What the origin stores, and who shares that.
@@ -116,92 +116,92 @@ type Part struct {
 }
 
 // isBehindEdge reports whether the origin is in one node with an edge.
-func (b *Part) isBehindEdge() bool { return b.o.Handover != nil }
+func (p *Part) isBehindEdge() bool { return p.o.Handover != nil }
 
 // adminOptions returns what the admin listener shows of the origin.
-func (b *Part) adminOptions() admin.Options {
+func (p *Part) adminOptions() admin.Options {
 	return admin.Options{
-		Part:   b.erasingNames(b.part()),
-		Config: func() []byte { return b.live.Get().Effective() },
-		Status: b.status,
-		Debug:  map[string]func() any{"streams": func() any { return b.channels.origin.Streams() }},
-		API:    b.api,
+		Part:   p.withErasure(p.part()),
+		Config: func() []byte { return p.live.Get().Effective() },
+		Status: p.status,
+		Debug:  map[string]func() any{"streams": func() any { return p.channels.origin.Streams() }},
+		API:    p.api,
 
-		Removals: &b.removals,
-		Page: admin.Page{Name: b.Name, Version: b.Version, Media: b.delivery.toOperators(),
-			Licensers:  func() []string { return b.live.Get().DRM.KeyServer.LicenceOrigins() },
-			Restricted: func() bool { return b.live.Get().Access.Mode != config.AccessOpen }},
+		Removals: &p.removals,
+		Page: admin.Page{Name: p.Name, Version: p.Version, Media: p.delivery.toOperators(),
+			Licensers:  func() []string { return p.live.Get().DRM.KeyServer.LicenceOrigins() },
+			Restricted: func() bool { return p.live.Get().Access.Mode != config.AccessOpen }},
 	}
 }
 
 // prepare gets ready what a reload changes.
-func (b *Part) prepare(c *reload.Changes, old, new *config.Origin) error {
-	if err := b.delivery.prepareListeners(c, old, new); err != nil {
+func (p *Part) prepare(c *reload.Changes, old, new *config.Origin) error {
+	if err := p.delivery.prepareListeners(c, old, new); err != nil {
 		return err
 	}
-	if !b.isBehindEdge() {
-		if err := b.PrepareAdmin(c, &new.Admin); err != nil {
+	if !p.isBehindEdge() {
+		if err := p.PrepareAdmin(c, &new.Admin); err != nil {
 			return err
 		}
 	}
-	if err := b.env.prepare(c, new); err != nil {
+	if err := p.env.prepare(c, new); err != nil {
 		return err
 	}
-	if err := b.pair.prepare(c, &old.Peer, &new.Peer); err != nil {
+	if err := p.pair.prepare(c, &old.Peer, &new.Peer); err != nil {
 		return err
 	}
 	c.Add(func() {
-		b.delivery.guard(new.Access)
+		p.delivery.guard(new.Access)
 		if !transcoding.SamePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			b.publishers.SetFile(new.Ingest.Publishers)
+			p.publishers.SetFile(new.Ingest.Publishers)
 		}
-		b.SetLogLevel(new.Log)
-		b.channels.reconfigure(old, new)
+		p.SetLogLevel(new.Log)
+		p.channels.reconfigure(old, new)
 	}, nil)
 	return nil
 }
 
 // status is what /-/ready shows.
-func (b *Part) status() admin.Status {
-	s := b.channels.status()
-	s.Problems = append(s.Problems, b.env.warnings()...)
-	return b.Node.Status(b.delivery.listeners.Status(b.pair.status(s)))
+func (p *Part) status() admin.Status {
+	s := p.channels.status()
+	s.Problems = append(s.Problems, p.env.warnings()...)
+	return p.Node.Status(p.delivery.listeners.Status(p.pair.status(s)))
 }
 
 // part returns what the origin is to its admin listener. It is called once.
-func (b *Part) part() admin.Part {
-	store := journal.InRecords(b.records.store, records.ChangeKind)
-	return b.OpenChanges(api.PartOrigin, store, func(n *api.Node, host string) {
-		d := core.OriginExposure(b.live.Get())
-		b.DescribePublishers(d, &n.URLs, host)
-		if n.URLs.Viewers == "" && b.live.Get().Access.Mode == config.AccessOpen { // else only edges can play from it
-			n.URLs.Viewers = d.ViewersURL(b.delivery.listeners, host)
+func (p *Part) part() admin.Part {
+	store := journal.InRecords(p.records.store, records.ChangeKind)
+	return p.OpenChanges(api.PartOrigin, store, func(n *api.Node, host string) {
+		d := core.OriginExposure(p.live.Get())
+		p.DescribePublishers(d, &n.URLs, host)
+		if n.URLs.Viewers == "" && p.live.Get().Access.Mode == config.AccessOpen { // else only edges can play from it
+			n.URLs.Viewers = d.ViewersURL(p.delivery.listeners, host)
 		}
 	})
 }
 
 // addSecrets has an origin's secrets replaced. It returns what notices the edges that still use former ones.
-func (b *Part) addSecrets() *secrets.Stragglers {
-	p, env, k, others := &b.Secrets, b.env, b.keys, b.others
-	p.Parts = append(p.Parts, api.PartOrigin)
-	p.Content = k.NextChange
-	p.Held = append(p.Held, func() []secrets.Held { return secrets.HeldByOrigin(env.config(), k.Secret()) })
+func (p *Part) addSecrets() *secrets.Stragglers {
+	shared, env, k, others := &p.Secrets, p.env, p.keys, p.others
+	shared.Parts = append(shared.Parts, api.PartOrigin)
+	shared.Content = k.NextChange
+	shared.Held = append(shared.Held, func() []secrets.Held { return secrets.HeldByOrigin(env.config(), k.Secret()) })
 	if !others.InFleet { // a fleet has both among its nodes
-		p.Groups = append(p.Groups, secrets.Group{Name: "pair", Members: others.Peer.Neighbours})
+		shared.Groups = append(shared.Groups, secrets.Group{Name: "pair", Members: others.Peer.Neighbours})
 	}
 	stragglers := new(secrets.Stragglers)
-	stragglers.Follow(p.Ledger, env.config())
-	env.onReload(func(next *config.Origin) { stragglers.Follow(p.Ledger, next) })
+	stragglers.Follow(shared.Ledger, env.config())
+	env.onReload(func(next *config.Origin) { stragglers.Follow(shared.Ledger, next) })
 	env.warnOf(stragglers.Warnings)
 	return stragglers
 }
 
 // addReports has an origin compared with the other nodes.
-func (b *Part) addReports() {
-	p := &b.Reports
-	p.Traits = append(p.Traits, func(t reports.Traits, f *reports.Fingerprints) {
-		t.AddOrigin(f, b.live.Get(), b.keys.UnrecordedSecret())
+func (p *Part) addReports() {
+	shared := &p.Reports
+	shared.Traits = append(shared.Traits, func(t reports.Traits, f *reports.Fingerprints) {
+		t.AddOrigin(f, p.live.Get(), p.keys.UnrecordedSecret())
 	})
-	p.IsPaired = func() bool { return b.live.Get().Peer.On() }
-	p.Encrypts = func() bool { return len(*b.encryption.service.Listed()) > 0 }
+	shared.IsPaired = func() bool { return p.live.Get().Peer.On() }
+	shared.Encrypts = func() bool { return len(*p.encryption.service.Listed()) > 0 }
 }

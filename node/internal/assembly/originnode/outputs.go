@@ -22,7 +22,7 @@ type outputPlan struct {
 }
 
 // pushOutputs runs the outputs of the channels that finder has.
-func pushOutputs(env *originEnv, plan *outputPlan, finder media.Finder) *restream.Restreamer {
+func pushOutputs(env *partEnv, plan *outputPlan, finder media.Finder) *restream.Restreamer {
 	r := restream.New(restream.Options{Finder: encryption.ClearOutputs{Finder: finder, Lineup: plan.lineup},
 		Targets: plan.targets, Pushes: plan.pushes, Log: env.log, Registerer: env.registry})
 	env.life.Background("outputs", r.Run)

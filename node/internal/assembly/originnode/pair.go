@@ -66,7 +66,7 @@ func (r replication) peer(cfg *config.Peer) *origin.Peer {
 }
 
 // openPairLink serves the other origin of a pair, if there is one.
-func openPairLink(env *originEnv, cfg *config.Peer, o pairOptions) (*pairLink, error) {
+func openPairLink(env *partEnv, cfg *config.Peer, o pairOptions) (*pairLink, error) {
 	p := &pairLink{pairOptions: o, log: env.log, registry: env.registry, slot: env.life.Reserve("pair"), sockets: env.sockets, transport: env.transport}
 	if !cfg.On() {
 		return p, nil

@@ -41,9 +41,9 @@ type Components struct {
 }
 
 // Components returns the origin's parts.
-func (b *Part) Components() Components {
-	return Components{Origin: b.channels.origin, Records: b.records.store, Database: b.records.database, Added: b.records.added,
-		Transcoder: b.channels.transcoder, Videos: b.videos.library, Schedules: b.schedules.Playout, Catalog: b.catalog.Catalog,
-		Keys: b.keys, Watermarks: b.watermarks, Publishers: &b.publishers, Profiles: b.profiles, Others: b.others,
-		Feed: b.catalog, FollowChannels: b.followChannelRecords}
+func (p *Part) Components() Components {
+	return Components{Origin: p.channels.origin, Records: p.records.store, Database: p.records.database, Added: p.records.added,
+		Transcoder: p.channels.transcoder, Videos: p.videos.library, Schedules: p.schedules.Playout, Catalog: p.catalog.Catalog,
+		Keys: p.keys, Watermarks: p.watermarks, Publishers: &p.publishers, Profiles: p.profiles, Others: p.others,
+		Feed: p.catalog, FollowChannels: p.followChannelRecords}
 }

@@ -36,7 +36,7 @@ type scheduledChannels struct {
 	journal *blob.Disk // nil: no store.dir, and so no schedule
 }
 
-// A programmeSource is the handler for videos and assets. It is set before the playout runs, which is made first.
+// A programmeSource is the handler for videos and recordings. It is set before the playout runs, which is made first.
 type programmeSource struct{ web.Handler }
 
 // Source implements [media.Finder].
@@ -58,7 +58,7 @@ type playoutOptions struct {
 	catalog   *late[catalog.Catalog]
 }
 
-func openScheduledChannels(env *originEnv, cfg *config.Origin, with playoutOptions) (p *scheduledChannels, err error) {
+func openScheduledChannels(env *partEnv, cfg *config.Origin, with playoutOptions) (p *scheduledChannels, err error) {
 	p = new(scheduledChannels)
 	peer := with.others.Peer
 	o := playout.Options{
@@ -117,8 +117,8 @@ func (s sharedSchedules) Lacks() (bool, error) {
 	return s.Shared.Lacks()
 }
 
-// load puts the schedules in force, and follows their changes by the API. videos serves videos and assets.
-func (p *scheduledChannels) load(env *originEnv, cfg *config.Origin, videos web.Handler,
+// load puts the schedules in force, and follows their changes by the API. videos serves videos and recordings.
+func (p *scheduledChannels) load(env *partEnv, cfg *config.Origin, videos web.Handler,
 	listings *listings.Merger) error {
 	p.source.Handler = videos
 	if err := p.Configure(p.stored.WithFiles(cfg, nil)); err != nil {
@@ -138,7 +138,7 @@ func (p *scheduledChannels) load(env *originEnv, cfg *config.Origin, videos web.
 }
 
 // air plays the schedules while the node runs, and follows their changes by a reload.
-func (p *scheduledChannels) air(env *originEnv, l *channels.Lineup, listings *listings.Merger) {
+func (p *scheduledChannels) air(env *partEnv, l *channels.Lineup, listings *listings.Merger) {
 	env.warnOf(func() problem.List { return p.warnings(l) })
 	env.onPrepare(func(c *reload.Changes, next *config.Origin) error {
 		if err := p.check(l, next); err != nil {

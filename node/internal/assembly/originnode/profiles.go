@@ -15,22 +15,22 @@ import (
 
 // hasProfiles reports whether an origin has a store of profiles.
 func hasProfiles(cfg *config.Origin, r *recordStore) bool {
-	return cfg.Subscribers.Secret != "" && (config.TableFile(cfg, records.ProfilesFile) != "" || r.database != nil)
+	return cfg.Subscribers.Secret != "" && (cfg.TableFile(records.ProfilesFile) != "" || r.database != nil)
 }
 
 // openProfiles makes the store of viewers' profiles. It returns nil if the origin cannot have subscribers.
-func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore, registry *subscribers.Registry) (*profiles.Server, error) {
+func openProfiles(env *partEnv, cfg *config.Origin, r *recordStore, registry *subscribers.Registry) (*profiles.Server, error) {
 	if !hasProfiles(cfg, r) {
 		return nil, nil
 	}
 	o := profiles.Options{Subscribers: registry.Owners, ChangeLogin: registry.SelfService.ChangeLogin, Peer: r.peerWithSameRecords,
 		Log: env.log, Registerer: env.registry,
 		Activity: profiles.ActivityOptions{Keeps: func() bool { return env.config().Activity.Keep }, Listing: registry.Playbacks}}
-	if file := config.TableFile(cfg, records.ProfilesFile); file != "" {
+	if file := cfg.TableFile(records.ProfilesFile); file != "" {
 		o.File = records.NewTableFile(file)
 		env.life.OnStopBounded("file of profiles", o.File.Close)
 		env.life.Background("copies of the profiles", func(ctx context.Context) error { return o.File.ServeCopies(ctx, env.log) })
-		o.Activity.File = records.NewTableFile(config.TableFile(cfg, records.ActivityFile))
+		o.Activity.File = records.NewTableFile(cfg.TableFile(records.ActivityFile))
 		env.life.OnStopBounded("file of activity", o.Activity.File.Close)
 	}
 	if r.database != nil {
@@ -49,7 +49,7 @@ func openProfiles(env *originEnv, cfg *config.Origin, r *recordStore, registry *
 }
 
 // serveActivity has the API show subscribers' playbacks and refusals, and the accounts that look shared. The store may be nil.
-func serveActivity(env *originEnv, accounts *subscribers.Accounts, store *profiles.Server, served *late[catalog.Catalog]) {
+func serveActivity(env *partEnv, accounts *subscribers.Accounts, store *profiles.Server, served *late[catalog.Catalog]) {
 	a := admin.Activity{Subscriber: accounts.Get, Title: func(isVideo bool, name string) string {
 		kind := catalog.KindChannel
 		if isVideo {

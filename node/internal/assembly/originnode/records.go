@@ -44,7 +44,7 @@ func wasPaired(cfg *config.Origin) bool {
 }
 
 // openFleetRecords returns the records of an origin with a database.
-func openFleetRecords(env *originEnv, db *postgres.Store, peer *peers.Pair) (*recordStore, error) {
+func openFleetRecords(env *partEnv, db *postgres.Store, peer *peers.Pair) (*recordStore, error) {
 	r := &recordStore{store: db, database: db, peer: peer}
 	env.warnOf(db.Warnings)
 	env.onPrepare(func(c *reload.Changes, next *config.Origin) error {
@@ -65,9 +65,9 @@ func (r *recordStore) openChannels(o added.Options) (err error) {
 
 // openEmbeddedRecords opens the records of an origin without a database. It reads the added channels before the bucket
 // or the peer can find the store foreign, so an edit of their file is never refused.
-func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
+func openEmbeddedRecords(env *partEnv, cfg *config.Origin, bucket blob.Store,
 	peer *peers.Pair) (*recordStore, error) {
-	o := records.Options{File: config.RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: bucket, Log: env.log, Registerer: env.registry}
+	o := records.Options{File: cfg.RecordsFile(), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: bucket, Log: env.log, Registerer: env.registry}
 	if cfg.Store.Dir != "" {
 		o.Fallbacks = func() []records.Fallback { return snapshots.Fallbacks(cfg.Store.Dir, env.log) }
 	}
@@ -83,7 +83,7 @@ func openEmbeddedRecords(env *originEnv, cfg *config.Origin, bucket blob.Store,
 	env.life.OnStopBounded("records", db.Close)
 	env.life.Background("records", db.Run)
 	env.life.Background("copies of the records", db.ServeCopies)
-	r := &recordStore{store: db, embedded: db, volatile: config.RecordsFile(cfg) == "", peer: peer}
+	r := &recordStore{store: db, embedded: db, volatile: cfg.RecordsFile() == "", peer: peer}
 	env.shareWithPeer(db.Mirror())
 	env.warnOf(db.Warnings)
 	return r, r.openChannels(added.Options{File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Fetch: r.sync, Log: env.log})

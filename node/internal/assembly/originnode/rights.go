@@ -11,7 +11,7 @@ import (
 )
 
 // serveRights reads where titles may be watched and which are free, and adds that to the API.
-func (b *Part) serveRights(cfg *config.Origin) *territories.Registry {
+func (p *Part) serveRights(cfg *config.Origin) *territories.Registry {
 	var configured atomic.Pointer[map[string]territories.Setting] // by the config file
 	configure := func(cfg *config.Origin) {
 		if next := new(cfg.RightsByTitle()); !reflect.DeepEqual(next, configured.Load()) {
@@ -19,17 +19,17 @@ func (b *Part) serveRights(cfg *config.Origin) *territories.Registry {
 		}
 	}
 	configure(cfg)
-	b.env.onReload(configure)
-	r := territories.New(territories.Options{Records: b.records.store, Volatile: b.records.volatile,
-		Configured: configured.Load, Parts: b.titles.SourcesOf, Composed: b.titles.WithSources,
-		Recorded: b.videos.recordedAt, Revision: b.titles.PartsRevision})
-	a := admin.Rights{Registry: r, Catalog: b.catalog.Catalog, CheckName: config.CheckChannelName,
-		Packages: b.subscribers.Packages.Limited, CountryWarnings: b.countries.edgeWarnings}
-	b.env.route(a.Routes()...)
-	b.env.warnOf(r.Warnings)
-	mayWrite := func() bool { return b.videos.hasMetOthers() && b.records.store.MayWrite() == nil }
-	b.Life.Background("inputs of channels", func(ctx context.Context) error { return r.WatchInputs(ctx, b.titles.Relays, mayWrite, b.Log) })
-	b.Life.Background("rights of titles", r.KeepRecent)
+	p.env.onReload(configure)
+	r := territories.New(territories.Options{Records: p.records.store, Volatile: p.records.volatile,
+		Configured: configured.Load, Parts: p.titles.SourcesOf, Composed: p.titles.WithSources,
+		Recorded: p.videos.recordedAt, Revision: p.titles.PartsRevision})
+	a := admin.Rights{Registry: r, Catalog: p.catalog.Catalog, CheckName: config.CheckChannelName,
+		Packages: p.subscribers.Packages.Limited, CountryWarnings: p.countries.edgeWarnings}
+	p.env.route(a.Routes()...)
+	p.env.warnOf(r.Warnings)
+	mayWrite := func() bool { return p.videos.hasMetOthers() && p.records.store.MayWrite() == nil }
+	p.Life.Background("inputs of channels", func(ctx context.Context) error { return r.WatchInputs(ctx, p.titles.Relays, mayWrite, p.Log) })
+	p.Life.Background("rights of titles", r.KeepRecent)
 	return r
 }
 

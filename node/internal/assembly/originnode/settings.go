@@ -12,18 +12,18 @@ import (
 )
 
 // readSettings puts the settings in an origin's records in force, and lets operators edit them.
-func (b *Part) readSettings(checker *late[settingsChecker]) error {
-	p, r := &b.Settings, b.records
-	store := settings.OpenStore(p.Keeper, r.store, api.OnAll)
-	if err := p.Err(); err != nil {
+func (p *Part) readSettings(checker *late[settingsChecker]) error {
+	shared, r := &p.Settings, p.records
+	store := settings.OpenStore(shared.Keeper, r.store, api.OnAll)
+	if err := shared.Err(); err != nil {
 		return err
 	}
-	p.Follow = store.Run
+	shared.Follow = store.Run
 	check := func(ctx context.Context, next any) error { return checker.get().check(ctx, next) }
 	loss := func(ctx context.Context, next any) api.Loss { return checker.get().loss(ctx, next) }
-	b.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
-	b.env.route(admin.SettingsRoutes(b.editor)...)
-	b.env.warnOf(func() problem.List {
+	p.editor = &settings.Editor{Store: store, Check: check, Loss: loss, Volatile: r.volatile}
+	p.env.route(admin.SettingsRoutes(p.editor)...)
+	p.env.warnOf(func() problem.List {
 		if !r.pulled() { // a new origin has its copy before its records
 			return nil
 		}

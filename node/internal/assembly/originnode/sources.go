@@ -21,7 +21,7 @@ type sourcesOptions struct {
 }
 
 // serveSources adds the partners' lists to the API, and refreshes them while the node runs.
-func serveSources(env *originEnv, with sourcesOptions) {
+func serveSources(env *partEnv, with sourcesOptions) {
 	o := sources.Options{Store: with.store, Lineup: with.channels.lineup, Sync: with.records.sync,
 		Leads: with.others.MayRefreshSources, Sells: with.packages.Sells, PackagesBy: with.packages.ByGroups,
 		Begin:  func() (*channels.Import, error) { return with.channels.transcoder.NewImport(with.listings.Refresh()) },

@@ -16,7 +16,7 @@ type objectStores struct {
 	disk    blob.Store // store.dir/objects, also beside a bucket; nil: no store.dir
 }
 
-func openObjectStores(env *originEnv, cfg *config.Origin) (s objectStores, _ error) {
+func openObjectStores(env *partEnv, cfg *config.Origin) (s objectStores, _ error) {
 	if cfg.Store.Dir != "" {
 		if err := backup.CheckWhole(cfg.Store.Dir); err != nil {
 			return s, err
@@ -37,7 +37,7 @@ func openObjectStores(env *originEnv, cfg *config.Origin) (s objectStores, _ err
 	if !cfg.Store.S3.On() {
 		return s, nil
 	}
-	bucket, err := config.NewBucket(&cfg.Store.S3, env.log, env.registry)
+	bucket, err := cfg.Store.S3.NewBucket(env.log, env.registry)
 	if err != nil {
 		return s, err
 	}

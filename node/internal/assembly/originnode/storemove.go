@@ -11,19 +11,19 @@ import (
 )
 
 // newMover returns what takes the node's running origin into a database, and then has the node assembled anew.
-func (b *Part) newMover(cfg *config.Origin) *storemove.Mover {
-	r, peer := b.records, b.others.Peer
-	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: b.State.Ready, Covered: b.channels.transcoder.PeerCanContinue,
-		Log:     b.Log,
+func (p *Part) newMover(cfg *config.Origin) *storemove.Mover {
+	r, peer := p.records, p.others.Peer
+	return storemove.New(storemove.Options{URL: cfg.DatabaseURL(), Store: r.database, Ready: p.State.Ready, Covered: p.channels.transcoder.PeerCanContinue,
+		Log:     p.Log,
 		ID:      func() string { return r.database.ID() },
 		Export:  func(ctx context.Context) (*records.Export, error) { return storemove.Embedded(ctx, cfg, false) },
-		Prepare: b.o.PrepareRestart,
-		Restart: b.Membership.Outdated,
+		Prepare: p.o.PrepareRestart,
+		Restart: p.Membership.StopForChange,
 		Service: func() storemove.Service {
-			if b.Member == nil {
+			if p.Member == nil {
 				return nil
 			}
-			return b.Member.Service
+			return p.Member.Service
 		},
 		Peer: func() web.Handler {
 			if !peer.IsPaired() {
@@ -34,7 +34,7 @@ func (b *Part) newMover(cfg *config.Origin) *storemove.Mover {
 }
 
 // serveMover lets operators start that move.
-func serveMover(env *originEnv, m *storemove.Mover) {
+func serveMover(env *partEnv, m *storemove.Mover) {
 	env.route(admin.StoreMoveRoutes(m)...)
 	env.warnOf(m.Warnings)
 	env.life.Background("move into a database", m.Run)

@@ -13,7 +13,7 @@ import (
 )
 
 // openSubscribers makes the API about subscribers, and their feed, which [delivery] puts behind the access check.
-func openSubscribers(env *originEnv, cfg *config.Origin, r *recordStore, countries *countrySupport,
+func openSubscribers(env *partEnv, cfg *config.Origin, r *recordStore, countries *countrySupport,
 	served *late[catalog.Catalog]) *subscribers.Registry {
 	hasStore := hasProfiles(cfg, r)
 	registry := subscribers.New(subscribers.Options{

@@ -14,10 +14,10 @@ import (
 )
 
 // serveTraces lets operators trace captures and restreams.
-func (b *Part) serveTraces(cfg *config.Origin, keeper *snapshots.Keeper) {
-	accounts := b.subscribers.Accounts
+func (p *Part) serveTraces(cfg *config.Origin, keeper *snapshots.Keeper) {
+	accounts := p.subscribers.Accounts
 	t := tracer.New(tracer.Options{
-		Keys:        b.watermarks.All,
+		Keys:        p.watermarks.All,
 		Subscribers: accounts,
 		Removed: func(ctx context.Context, take func(watermark.Viewer)) error {
 			return keeper.EachSubscriber(ctx, func(saved records.Record) {
@@ -32,9 +32,9 @@ func (b *Part) serveTraces(cfg *config.Origin, keeper *snapshots.Keeper) {
 			limits, _ := ffmpeg.NewLimits(float64(cfg.Encoder.CPU)/100, int64(cfg.Encoder.Memory)) // LimitWarnings has the error
 			return limits
 		}),
-		Log:        b.Log,
-		Registerer: b.env.registry,
+		Log:        p.Log,
+		Registerer: p.env.registry,
 	})
-	b.env.route(admin.TraceRoutes(t)...)
-	b.Life.OnStop("traces", t.Close)
+	p.env.route(admin.TraceRoutes(t)...)
+	p.Life.OnStop("traces", t.Close)
 }

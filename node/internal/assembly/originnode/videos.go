@@ -21,23 +21,23 @@ import (
 	"weir/origin/policy"
 )
 
-// filmsWait is how long the start waits for the list of videos. After that they are 503 until it has been read.
-const filmsWait = time.Second
+// videosWait is how long the start waits for the list of videos. After that they are 503 until it has been read.
+const videosWait = time.Second
 
-// A videoLibrary has the videos and assets that an origin serves.
+// A videoLibrary has the videos and recordings that an origin serves.
 type videoLibrary struct {
-	records  *recordStore
-	hasStore bool
-	library  *film.Library         // never nil; it refuses videos where the origin has no store
-	assets   fleet.LocalAssets     // the origin's, or those of its fleet
-	announce func(context.Context) // reports a new asset to the fleet
-	partner  *jobs.Partner         // nil: the origin has no folders, or is in a fleet
+	records    *recordStore
+	hasStore   bool
+	library    *film.Library         // never nil; it refuses videos where the origin has no store
+	recordings fleet.LocalAssets     // the origin's, or those of its fleet
+	announce   func(context.Context) // reports a new asset to the fleet
+	partner    *jobs.Partner         // nil: the origin has no folders, or is in a fleet
 }
 
-func openVideoLibrary(env *originEnv, cfg *config.Origin, stores objectStores, r *recordStore,
+func openVideoLibrary(env *partEnv, cfg *config.Origin, stores objectStores, r *recordStore,
 	encrypter *encrypt.Encrypter) (v *videoLibrary, err error) {
 	v = &videoLibrary{records: r, hasStore: stores.objects != nil}
-	o := film.Options{Store: stores.objects, Records: r.store, Exclusive: stores.bucket == nil, Assets: v.assetNames,
+	o := film.Options{Store: stores.objects, Records: r.store, Exclusive: stores.bucket == nil, Assets: v.recordingNames,
 		Encrypter: encrypter, Log: env.log, Registerer: env.registry}
 	hold := &backup.Hold{Dir: cfg.Store.Dir}
 	o.Paused = hold.IsOn
@@ -58,29 +58,29 @@ func openVideoLibrary(env *originEnv, cfg *config.Origin, stores objectStores, r
 	return v, nil
 }
 
-// currentAssets is for the parts that are made before serve is called.
-func (v *videoLibrary) currentAssets() fleet.LocalAssets { return v.assets }
+// currentRecordings is for the parts that are made before serve is called.
+func (v *videoLibrary) currentRecordings() fleet.LocalAssets { return v.recordings }
 
-func (v *videoLibrary) assetNames() (names []string) {
-	for _, a := range v.assets.Assets() {
+func (v *videoLibrary) recordingNames() (names []string) {
+	for _, a := range v.recordings.Assets() {
 		names = append(names, a.Asset)
 	}
 	return names
 }
 
 // serve reads the list of videos, and returns the origin's handler for viewers with them. f is nil outside a fleet.
-func (v *videoLibrary) serve(env *originEnv, own *origin.Origin, f *fleet.Fleet) (web.Handler, error) {
+func (v *videoLibrary) serve(env *partEnv, own *origin.Origin, f *fleet.Fleet) (web.Handler, error) {
 	public := own.Viewers()
 	l := v.library
-	v.assets = own
+	v.recordings = own
 	v.announce = func(context.Context) {}
 	if f != nil {
-		public = v.shareAssets(env, fleet.NewAssets(f, own), public)
+		public = v.shareRecordings(env, fleet.NewAssets(f, own), public)
 		if err := v.shareVideos(env, f); err != nil {
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), filmsWait)
+	ctx, cancel := context.WithTimeout(context.Background(), videosWait)
 	defer cancel()
 	_ = l.Refresh(ctx) // Run tries again, and reports
 	env.warnOf(l.Warnings)
@@ -88,17 +88,17 @@ func (v *videoLibrary) serve(env *originEnv, own *origin.Origin, f *fleet.Fleet)
 	return l.Viewers(public), nil
 }
 
-// shareAssets returns next with the assets of the whole fleet.
-func (v *videoLibrary) shareAssets(env *originEnv, assets *fleet.Assets, next web.Handler) web.Handler {
-	v.assets = assets
-	v.announce = assets.Announce
-	env.life.Background("assets of the fleet", assets.Run)
-	env.warnOf(assets.Warnings)
-	return assets.Viewers(next)
+// shareRecordings returns next with the recordings of the whole fleet.
+func (v *videoLibrary) shareRecordings(env *partEnv, recordings *fleet.Assets, next web.Handler) web.Handler {
+	v.recordings = recordings
+	v.announce = recordings.Announce
+	env.life.Background("assets of the fleet", recordings.Run)
+	env.warnOf(recordings.Warnings)
+	return recordings.Viewers(next)
 }
 
 // shareVideos copies the videos that the store lacks from the other origins of the fleet, as in a pair.
-func (v *videoLibrary) shareVideos(env *originEnv, f *fleet.Fleet) error {
+func (v *videoLibrary) shareVideos(env *partEnv, f *fleet.Fleet) error {
 	if !v.hasStore {
 		env.warnOf(func() problem.List {
 			for range records.All(context.Background(), v.records.store, film.Kind) {
@@ -119,19 +119,19 @@ func (v *videoLibrary) has(video string) bool {
 	return exists
 }
 
-// recordedAt returns when the media of an asset begin. That is not known of a removed one.
-func (v *videoLibrary) recordedAt(title string) (start time.Time, isAsset bool) {
+// recordedAt returns when the media of a recording begin. That is not known of a removed one.
+func (v *videoLibrary) recordedAt(title string) (start time.Time, isRecording bool) {
 	name, isVideo := strings.CutPrefix(title, policy.Video)
 	if !isVideo {
 		return start, false
 	}
-	a, _ := v.assets.Asset(name)
+	a, _ := v.recordings.Asset(name)
 	return a.Start, true
 }
 
-func assetPath(name string) string { return "/vod/" + name + "/" }
+func recordingPath(name string) string { return "/vod/" + name + "/" }
 
-// findProgrammes returns the videos and assets of these names.
+// findProgrammes returns the videos and recordings of these names.
 func (v *videoLibrary) findProgrammes(names []string) (map[string]playout.Programme, error) {
 	if !v.library.Loaded() {
 		return nil, errors.New("the list of videos has not been read yet")
@@ -147,9 +147,9 @@ func (v *videoLibrary) findProgrammes(names []string) (map[string]playout.Progra
 	if len(others) == 0 {
 		return found, nil
 	}
-	for _, a := range v.assets.Assets() {
+	for _, a := range v.recordings.Assets() {
 		if others[a.Asset] {
-			found[a.Asset] = playout.Programme{Name: a.Asset, Version: fmt.Sprint(a.Channel, "-", a.Start.UnixMilli(), "-", a.End.UnixMilli()), Path: assetPath(a.Asset)}
+			found[a.Asset] = playout.Programme{Name: a.Asset, Version: fmt.Sprint(a.Channel, "-", a.Start.UnixMilli(), "-", a.End.UnixMilli()), Path: recordingPath(a.Asset)}
 		}
 	}
 	return found, nil
@@ -157,15 +157,15 @@ func (v *videoLibrary) findProgrammes(names []string) (map[string]playout.Progra
 
 // hold keeps the video of a programme from being erased until release is called.
 func (v *videoLibrary) hold(p playout.Programme) (release func()) {
-	if p.Path == assetPath(p.Name) {
+	if p.Path == recordingPath(p.Name) {
 		return func() {}
 	}
 	return v.library.Hold(p.Name, p.Version)
 }
 
-// whyUnavailable returns an error for an asset that no living origin of the fleet has.
+// whyUnavailable returns an error for a recording that no living origin of the fleet has.
 func (v *videoLibrary) whyUnavailable(p playout.Programme) error {
-	if all, ok := v.assets.(*fleet.Assets); ok && p.Path == assetPath(p.Name) {
+	if all, ok := v.recordings.(*fleet.Assets); ok && p.Path == recordingPath(p.Name) {
 		return all.Unavailable(p.Name)
 	}
 	return nil

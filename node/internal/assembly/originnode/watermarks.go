@@ -7,9 +7,9 @@ import (
 )
 
 // keepWatermarks opens the keys for watermarks, and lets operators replace them.
-func (b *Part) keepWatermarks() {
-	b.watermarks = watermarks.New(watermarks.Options{Records: b.records.store, Sync: b.records.sync, Log: b.Log})
-	b.Secrets.Recorded = map[string]secrets.Recorded{api.SecretWatermarks: b.watermarks}
-	b.env.warnOf(b.watermarks.Warnings)
-	b.Life.Background("keys for watermarks", b.watermarks.Run)
+func (p *Part) keepWatermarks() {
+	p.watermarks = watermarks.New(watermarks.Options{Records: p.records.store, Sync: p.records.sync, Log: p.Log})
+	p.Secrets.Recorded = map[string]secrets.Recorded{api.SecretWatermarks: p.watermarks}
+	p.env.warnOf(p.watermarks.Warnings)
+	p.Life.Background("keys for watermarks", p.watermarks.Run)
 }

@@ -10,8 +10,8 @@ import (
 	"weir/node/config"
 )
 
-// Live holds the config in force, and replaces it as a whole.
-type Live[C config.Origin | config.Edge] struct {
+// Config holds the config in force, and replaces it as a whole.
+type Config[C config.Origin | config.Edge] struct {
 	sync.Mutex // held during a reload: one at a time
 
 	current atomic.Pointer[C]
@@ -24,16 +24,16 @@ type Live[C config.Origin | config.Edge] struct {
 }
 
 // Get returns the config in force.
-func (l *Live[C]) Get() *C { return l.current.Load() }
+func (l *Config[C]) Get() *C { return l.current.Load() }
 
 // Start puts the first config in force, and returns it with the secrets that count now.
-func (l *Live[C]) Start(read *C) *C {
+func (l *Config[C]) Start(read *C) *C {
 	l.read = read
 	l.current.Store(l.withSecrets(read))
 	return l.Get()
 }
 
-func (l *Live[C]) withSecrets(read *C) *C {
+func (l *Config[C]) withSecrets(read *C) *C {
 	if l.Secrets == nil {
 		return read
 	}
@@ -41,7 +41,7 @@ func (l *Live[C]) withSecrets(read *C) *C {
 }
 
 // RefreshSecrets puts in force the secrets that count now. It does not read the config file, which an operator may be editing.
-func (l *Live[C]) RefreshSecrets() error {
+func (l *Config[C]) RefreshSecrets() error {
 	l.Lock()
 	defer l.Unlock()
 	var c Changes
@@ -54,7 +54,7 @@ func (l *Live[C]) RefreshSecrets() error {
 }
 
 // Stage adds to c what puts in force those keys of next that can change while the node runs.
-func (l *Live[C]) Stage(c *Changes, next *C) (done api.Reload, err error) {
+func (l *Config[C]) Stage(c *Changes, next *C) (done api.Reload, err error) {
 	var running []string
 	if l.Running != nil {
 		running = l.Running()
@@ -73,7 +73,7 @@ func (l *Live[C]) Stage(c *Changes, next *C) (done api.Reload, err error) {
 	return done, l.stageRead(c, read)
 }
 
-func (l *Live[C]) stageRead(c *Changes, read *C) error {
+func (l *Config[C]) stageRead(c *Changes, read *C) error {
 	next := l.withSecrets(read)
 	c.Add(func() {
 		l.read = read

@@ -17,12 +17,14 @@ func (c *Changes) Add(commit, discard func()) {
 	}
 }
 
+// Commit puts all changes in force, in the order in which they were added.
 func (c *Changes) Commit() {
 	for _, f := range c.commits {
 		f()
 	}
 }
 
+// Discard frees what was prepared.
 func (c *Changes) Discard() {
 	for _, f := range c.discards {
 		f()

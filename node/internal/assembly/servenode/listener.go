@@ -45,17 +45,17 @@ func (l *outerListener) addr() string {
 
 func (s *Part) openOuterListener(cfg *config.Origin) error {
 	s.outer.slot, s.outer.server = s.Origin.OuterServer()
-	s.LiveAddrs = append(s.LiveAddrs, func(a *core.Addrs) { a.Origin = cmp.Or(s.outer.addr(), a.Origin) })
+	s.DynamicAddrs = append(s.DynamicAddrs, func(a *core.Addrs) { a.Origin = cmp.Or(s.outer.addr(), a.Origin) })
 	return reload.ApplyNow(func(c *reload.Changes) error { return s.prepareOuterListener(c, cfg) })
 }
 
 // stageOrigin gets ready what a reload changes of the origin.
 func (s *Part) stageOrigin(c *reload.Changes, next *config.Origin) (api.Reload, error) {
-	old, own := s.Origin.InForce().Get(), *next
+	old, own := s.Origin.Config().Get(), *next
 	if s.outer.isSeparate {
 		own.Listen = old.Listen
 	}
-	done, err := s.Origin.InForce().Stage(c, &own) // first, so that the new access check is in force when the port opens
+	done, err := s.Origin.Config().Stage(c, &own) // first, so that the new access check is in force when the port opens
 	if err != nil {
 		return done, err
 	}
@@ -103,27 +103,27 @@ func (s *Part) outerServer(plain bool) wire.FastOptions {
 	o := s.outer.server
 	o.Name, o.Log = "origin", s.Log.With("listener", "origin")
 	if plain {
-		o.Handler = s.notingFetches(o.Handler)
+		o.Handler = s.trackPlainFetches(o.Handler)
 	} else {
-		o.Handler = s.vouching(&warmup.Handler{Next: o.Handler})
+		o.Handler = s.trustTunnel(&warmup.Handler{Next: o.Handler})
 	}
 	return o
 }
 
-// vouching gives the directory to each machine that the tunnel has admitted. COMPAT(1.2): such an edge sends no proof.
-func (s *Part) vouching(next web.Handler) web.Handler {
+// trustTunnel gives the directory to each machine that the tunnel has admitted. COMPAT(1.2): such an edge sends no proof.
+func (s *Part) trustTunnel(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == directory.Path {
-			return reports.AsEdge(next, s.Origin.InForce().Get().Subscribers.Secret).Serve(ctx, req)
+			return reports.AsEdge(next, s.Origin.Config().Get().Subscribers.Secret).Serve(ctx, req)
 		}
 		return next.Serve(ctx, req)
 	})
 }
 
-// notingFetches shows the member which clients need the plain port and the machines' pull key.
-func (s *Part) notingFetches(next web.Handler) web.Handler {
+// trackPlainFetches shows the member which clients need the plain port and the machines' pull key.
+func (s *Part) trackPlainFetches(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		if s.Transport.IsJoined() && secrets.SendsPullKey(req, s.Edge.InForce().Get().OriginKey) {
+		if s.Transport.IsJoined() && secrets.SendsPullKey(req, s.Edge.Config().Get().OriginKey) {
 			s.Member.PlainPorts.NoteFetch(req.Remote.Addr().String())
 		}
 		return next.Serve(ctx, req)

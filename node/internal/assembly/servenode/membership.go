@@ -16,8 +16,8 @@ import (
 
 // withPorts returns the config with the secrets that count now, and with the ports that the system has chosen.
 func (s *Part) withPorts() *config.Serve {
-	c, a := *s.current.Load(), s.Listening()
-	c.Origin, c.Edge = *s.Origin.InForce().Get(), *s.Edge.InForce().Get()
+	c, a := *s.current.Load(), s.CurrentAddrs()
+	c.Origin, c.Edge = *s.Origin.Config().Get(), *s.Edge.Config().Get()
 	c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 	c.Origin.Ingest.Listen = a.Ingest
 	c.Origin.Fleet.Listen = cmp.Or(a.Fleet, c.Origin.Fleet.Listen)
@@ -42,7 +42,7 @@ func (s *Part) filesFor(role string) (map[string][]byte, error) {
 		files[settings.FileOf(&theirs, false)] = s.Settings.Copy(api.OnAll)
 	}
 	for _, name := range []string{secrets.FileName, secrets.KeyFileName} { // by which former links still play
-		text, err := os.ReadFile(s.Edge.InForce().Get().StateFile(name))
+		text, err := os.ReadFile(s.Edge.Config().Get().StateFile(name))
 		if errors.Is(err, fs.ErrNotExist) {
 			break
 		} else if err != nil {

@@ -26,7 +26,7 @@ import (
 	"weir/node/operations/admin"
 )
 
-// A PartError says which part of a node of [NewServe] could not be made.
+// A PartError says which part of a weir serve could not be made.
 type PartError struct {
 	Part string // origin or edge, as in the config
 	Err  error
@@ -42,7 +42,7 @@ type Options struct {
 	PrepareRestart func(context.Context) error // for a move into a database
 }
 
-// Part joins the origin and the edge of one node.
+// A Part is the origin and the edge of one node, as one role.
 type Part struct {
 	*core.Node
 	Origin *originnode.Part
@@ -77,7 +77,7 @@ func New(n *core.Node, o Options) (_ *Part, err error) {
 		return nil, &PartError{"edge", err}
 	}
 	edge := s.Edge.Components()
-	s.Origin.AttachEdge(originnode.LocalEdge{Config: s.Edge.InForce().Get, CheckDomain: edge.CheckDomain, KnowsCountries: edge.Countries.Loaded,
+	s.Origin.AttachEdge(originnode.LocalEdge{Config: s.Edge.Config().Get, CheckDomain: edge.CheckDomain, KnowsCountries: edge.Countries.Loaded,
 		TLS: func() *tls.Config { return edge.Viewers.Certificates.Config() }})
 	s.Life.Background("idle live media", func(ctx context.Context) error { return s.dropIdleLive(ctx, edge.Cache) })
 
@@ -92,7 +92,7 @@ func New(n *core.Node, o Options) (_ *Part, err error) {
 func (s *Part) RefreshSecrets() error {
 	s.Lock()
 	defer s.Unlock()
-	return errors.Join(s.Origin.InForce().RefreshSecrets(), s.Edge.InForce().RefreshSecrets())
+	return errors.Join(s.Origin.Config().RefreshSecrets(), s.Edge.Config().RefreshSecrets())
 }
 
 // liveIdle is how long the edge keeps live media after their last request. Players are up to three segments behind the
@@ -103,7 +103,7 @@ const liveIdle = 8 * time.Second
 // would cost more than the memory.
 func (s *Part) dropIdleLive(ctx context.Context, c *cache.Cache) error {
 	for range loop.Every(ctx, time.Second/4) {
-		if s.Edge.InForce().Get().Upstreams() == 1 {
+		if s.Edge.Config().Get().Upstreams() == 1 {
 			c.DropIdleLive(liveIdle)
 		}
 	}
@@ -123,7 +123,7 @@ func (s *Part) Stage(c *reload.Changes, next *config.Serve) (done api.Reload, er
 	if err != nil {
 		return done, &PartError{"origin", err}
 	}
-	edge, err := s.Edge.InForce().Stage(c, s.edgeConfig(next))
+	edge, err := s.Edge.Config().Stage(c, s.edgeConfig(next))
 	if err != nil {
 		return done, &PartError{"edge", err}
 	}
@@ -155,7 +155,7 @@ func (s *Part) Role() core.Role {
 	o.Status = func() admin.Status { return joinStatus(ofEdge(), origin.Status()) }
 	o.Config = func() []byte {
 		c := *s.current.Load()
-		c.Origin, c.Edge = *s.Origin.InForce().Get(), *s.Edge.InForce().Get()
+		c.Origin, c.Edge = *s.Origin.Config().Get(), *s.Edge.Config().Get()
 		c.Origin.Listen = cmp.Or(s.outer.addr(), c.Origin.Listen)
 		return c.Effective()
 	}

@@ -18,7 +18,7 @@ import (
 
 // FollowPublishers puts the keys of a store in force, and their changes while the node runs.
 func FollowPublishers(n *core.Node, keys *publishers.Keys, store records.Store, cfg *config.Origin) error {
-	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || config.RecordsFile(cfg) != ""})
+	err := keys.Follow(publishers.Store{Records: store, Open: !cfg.Ingest.Keyed(), Lasts: cfg.DatabaseURL() != "" || cfg.RecordsFile() != ""})
 	n.Life.Background("publishers' keys", func(ctx context.Context) error { return keys.Run(ctx, n.Log) })
 	return err
 }

@@ -9,7 +9,8 @@ import (
 	"weir/origin/jobs"
 )
 
-func FilmTranscoder(cfg *config.Origin, log *slog.Logger) *jobs.FFmpeg {
+// VideoTranscoder returns the FFmpeg that makes videos, within the limits of a config.
+func VideoTranscoder(cfg *config.Origin, log *slog.Logger) *jobs.FFmpeg {
 	e := &cfg.Encoder
 	return &jobs.FFmpeg{Program: e.FFmpeg, Sandbox: cfg.Sandbox(), CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
 }
@@ -17,9 +18,9 @@ func FilmTranscoder(cfg *config.Origin, log *slog.Logger) *jobs.FFmpeg {
 // pieceMemory is what one FFmpeg is allowed for a piece of up to 1080p. With the default ladder it peaks at about 600 MiB.
 const pieceMemory = int64(config.GiB)
 
-// FilmWorkers returns how many pieces a machine encodes at once. By default they have to fit beside store.memory, because
+// VideoWorkers returns how many pieces a machine encodes at once. By default they have to fit beside store.memory, because
 // a container that exceeds its limit is killed as a whole. A memory of 0 is unknown.
-func FilmWorkers(cfg *config.Origin, processors int, memory int64) int {
+func VideoWorkers(cfg *config.Origin, processors int, memory int64) int {
 	if cfg.VOD.Workers > 0 || memory == 0 {
 		return cmp.Or(cfg.VOD.Workers, processors)
 	}

@@ -7,12 +7,12 @@ import (
 )
 
 // In a container of 2 GiB on a large machine, adding a film must not kill the origin with its live channels.
-func TestFilmWorkersFitIntoTheMemoryLimit(t *testing.T) {
+func TestVideoWorkersFitIntoTheMemoryLimit(t *testing.T) {
 	f := func(want int, memory config.Size, change func(c *config.Origin)) {
 		t.Helper()
 		c := config.DefaultOrigin()
 		change(c)
-		if got := FilmWorkers(c, 16, int64(memory)); got != want {
+		if got := VideoWorkers(c, 16, int64(memory)); got != want {
 			t.Errorf("%d workers in %v, want %d", got, memory, want)
 		}
 	}

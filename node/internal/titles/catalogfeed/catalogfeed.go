@@ -38,9 +38,9 @@ import (
 	"weir/origin/territories"
 )
 
-// waitForFilms is for how long after a start apps get no catalogue rather than one without videos. A bucket that stays
+// waitForVideos is for how long after a start apps get no catalogue rather than one without videos. A bucket that stays
 // away must not hide the live channels.
-const waitForFilms = 30 * time.Second
+const waitForVideos = 30 * time.Second
 
 // A Feed gives the catalogue, which apps read, the origin's channels and their changes.
 type Feed struct {
@@ -81,9 +81,9 @@ type Options struct {
 	Packages   *subscribers.Packages
 
 	// These are not called before the node runs.
-	Assets    func() fleet.LocalAssets
-	MakeAsset func(context.Context, origin.AssetRequest) (origin.AssetInfo, error)
-	Rights    func() *territories.Registry
+	Recordings func() fleet.LocalAssets
+	MakeAsset  func(context.Context, origin.AssetRequest) (origin.AssetInfo, error)
+	Rights     func() *territories.Registry
 
 	ReadAfter  <-chan struct{} // is closed when the sources of the EPG may be read
 	WithEdge   bool            // the node has an edge too
@@ -113,7 +113,7 @@ type catalogSettings struct {
 }
 
 func catalogSettingsOf(cfg *config.Origin) catalogSettings {
-	return catalogSettings{catalog: cfg.Catalog, takesFrames: config.HasFFmpeg(cfg), publicURL: cfg.PublicURL, listen: cfg.Listen}
+	return catalogSettings{catalog: cfg.Catalog, takesFrames: cfg.HasFFmpeg(), publicURL: cfg.PublicURL, listen: cfg.Listen}
 }
 
 func (s catalogSettings) showsImagesLike(other catalogSettings) bool {
@@ -133,8 +133,8 @@ func Open(with Options) (p *Feed, err error) {
 	p = &Feed{Options: with, inputs: territories.NewInputLog(with.Records), behind: make(chan struct{}, 1)}
 	o := catalog.Options{
 		Records:        p.Records,
-		Library:        &catalogLibrary{inForce: p.Config, library: p.Library, current: p.Assets, listings: p.Listings},
-		Assets:         func() []catalog.Film { return catalogFilms(nil, nil, p.Assets().Assets()) },
+		Library:        &catalogLibrary{inForce: p.Config, library: p.Library, source: p.Recordings, listings: p.Listings},
+		Assets:         func() []catalog.Film { return catalogVideos(nil, nil, p.Recordings().Assets()) },
 		Contents:       p.contents,
 		Changes:        p.changes,
 		Revision:       func() uint64 { return p.Schedules.Revision() + p.inputs.Revision() },
@@ -149,7 +149,7 @@ func Open(with Options) (p *Feed, err error) {
 		Elsewhere:      p.Others.IsElsewhere,
 		Radio:          p.Titles.IsRadio,
 		Running:        p.Titles.Running,
-		AssetsRevision: func() uint64 { return p.Assets().AssetsRevision() },
+		AssetsRevision: func() uint64 { return p.Recordings().AssetsRevision() },
 		RecordedSince:  func(ctx context.Context) map[string]time.Time { return p.Lineup.Origin.RecordedSince(ctx) },
 		ReadAfter:      p.ReadAfter,
 		CheckMemory:    resources.CheckMemory,
@@ -168,7 +168,7 @@ func Open(with Options) (p *Feed, err error) {
 	return p, nil
 }
 
-// cut makes an asset of a channel's past.
+// cut makes a recording of a channel's past.
 func (p *Feed) cut(ctx context.Context, name, channel string, start, end time.Time) error {
 	_, err := p.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 	return err
@@ -211,8 +211,8 @@ func (p *Feed) airing(channel string) (until time.Time, ended bool) {
 func (p *Feed) isBehind() bool {
 	s := p.Others.Peer.Status()
 	library := p.Library
-	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
-	return !s.Ready && !copiesFilms
+	copiesVideos := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
+	return !s.Ready && !copiesVideos
 }
 
 // sourcesNow returns what the contents are to be made of.
@@ -223,7 +223,7 @@ func (p *Feed) sourcesNow() catalogSources {
 		from.unavailable = errCatalogJoining
 	} else if p.Others.Peer.IsPaired() && p.isBehind() {
 		from.unavailable = errCatalogBehind
-	} else if !p.Library.Loaded() && time.Since(p.opened) < waitForFilms {
+	} else if !p.Library.Loaded() && time.Since(p.opened) < waitForVideos {
 		from.unavailable = errCatalogLoading
 	}
 	from.edge, from.restreams = p.Lineup.EdgeConfig(), p.Lineup.Restreams()
@@ -232,7 +232,7 @@ func (p *Feed) sourcesNow() catalogSources {
 	return from
 }
 
-// contents returns what the origin has besides videos and assets. The catalogue makes one call at a time. Only the first
+// contents returns what the origin has besides videos and recordings. The catalogue makes one call at a time. Only the first
 // contents have the channels, and changes brings the differences.
 func (p *Feed) contents() *catalog.Contents {
 	before := p.cursor
@@ -319,7 +319,7 @@ const RelistAtOnce = 100
 
 // changes returns the channels that differ from what the catalogue has, and some of the backlog.
 func (p *Feed) changes() map[string]*catalog.Channel {
-	names := append(p.stale, p.comingAndGoing()...)
+	names := append(p.stale, p.addedOrRemoved()...)
 	n := min(len(p.backlog), RelistAtOnce)
 	names = append(names, p.backlog[:n]...)
 	p.stale, p.backlog = nil, p.backlog[n:]
@@ -341,8 +341,8 @@ func (p *Feed) Run(ctx context.Context) error {
 	}
 }
 
-// comingAndGoing returns the channels that have changed since its last call, but not by this node's config or the API.
-func (p *Feed) comingAndGoing() []string {
+// addedOrRemoved returns the channels that have changed since its last call, but not by this node's config or the API.
+func (p *Feed) addedOrRemoved() []string {
 	if p.Others.Fleet == nil {
 		was := p.undefined
 		p.undefined = p.Lineup.UndefinedNames()
@@ -406,7 +406,7 @@ func (p *Feed) channel(name string, cfg channels.Listing, zone *time.Location) c
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
-	if programmes, status := p.guide(name); programmes != nil {
+	if programmes, status := p.epgOf(name); programmes != nil {
 		c.Programmes = append(c.Programmes, programmes)
 		c.Loading = func() bool { return p.Schedules.IsPlanning(name) }
 		c.CatchUp, c.Keeps, c.Window = status.DVR, 0, status.Window
@@ -415,17 +415,17 @@ func (p *Feed) channel(name string, cfg channels.Listing, zone *time.Location) c
 	return c
 }
 
-// maxGuide bounds the programmes of a scheduled channel in the EPG.
-const maxGuide = 20_000
+// maxEPGProgrammes bounds the programmes of a scheduled channel in the EPG.
+const maxEPGProgrammes = 20_000
 
-// guide returns the programmes of a scheduled channel, and its status.
-func (p *Feed) guide(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
+// epgOf returns the programmes of a scheduled channel, and its status.
+func (p *Feed) epgOf(channel string) (func(from, to time.Time) []catalog.Programme, playout.Status) {
 	s, ok := p.Schedules.Status(channel)
 	if !ok {
 		return nil, s
 	}
 	return func(from, to time.Time) (list []catalog.Programme) {
-		for _, a := range p.Schedules.Airings(channel, from, to, maxGuide) {
+		for _, a := range p.Schedules.Airings(channel, from, to, maxEPGProgrammes) {
 			if start, end := a.Start.Round(time.Second), a.End.Round(time.Second); end.After(start) {
 				list = append(list, catalog.Programme{Start: start, End: end, Film: a.Programme})
 			}

@@ -20,20 +20,20 @@ import (
 
 // An Index answers questions about titles of any kind: live channels, scheduled channels, videos and recordings.
 type Index struct {
-	lineup  *channels.Lineup
-	playout *playout.Playout
-	library *film.Library
-	assets  func() fleet.LocalAssets
-	parts   parts.Index
+	lineup     *channels.Lineup
+	playout    *playout.Playout
+	library    *film.Library
+	recordings func() fleet.LocalAssets
+	parts      parts.Index
 }
 
-// New returns the index of an origin's titles. It does not call assets yet.
-func New(l *channels.Lineup, schedules *playout.Playout, videos *film.Library, assets func() fleet.LocalAssets) *Index {
-	return &Index{lineup: l, playout: schedules, library: videos, assets: assets}
+// New returns the index of an origin's titles. It does not call recordings yet.
+func New(l *channels.Lineup, schedules *playout.Playout, videos *film.Library, recordings func() fleet.LocalAssets) *Index {
+	return &Index{lineup: l, playout: schedules, library: videos, recordings: recordings}
 }
 
 func (t *Index) all() parts.Titles {
-	return parts.Titles{Lineup: t.lineup, Playout: t.playout, Library: t.library, Assets: t.assets()}
+	return parts.Titles{Lineup: t.lineup, Playout: t.playout, Library: t.library, Assets: t.recordings()}
 }
 
 // PartsOf returns the titles whose media a title has.
@@ -102,7 +102,7 @@ func (t *Index) Relays() (all []territories.Relay) {
 	return all
 }
 
-// LacksMedia reports whether the origin has yet to copy videos or assets of other origins.
+// LacksMedia reports whether the origin has yet to copy videos or recordings of other origins.
 func (t *Index) LacksMedia() bool {
 	videos, _ := t.library.Shared().Lacks() // the library's warnings say why
 	return videos || t.lineup.Origin.LacksAssets()
