@@ -81,6 +81,47 @@ func groupedNode(t *tree) []string {
 	return append(outer, grouped(t, "node/internal", append([]string{"assembly"}, nodeGroups...))...)
 }
 
+// assemblyLayers lists the packages of node/internal/assembly from the top down.
+var assemblyLayers = [][]string{
+	{"servenode"},
+	{"originnode", "edgenode", "encodernode"},
+	{"fleetnode", "transcoding"},
+	{"core"},
+	{"listeners"},
+	{"lifecycle"},
+	{"reload"},
+}
+
+// assemblyLayer returns the index of a package's layer. The root of node is above all, and any other package below.
+func assemblyLayer(dir string) int {
+	if dir == "node" {
+		return -1
+	}
+	for i, names := range assemblyLayers {
+		if name, ok := strings.CutPrefix(dir, "node/internal/assembly/"); ok && slices.Contains(names, name) {
+			return i
+		}
+	}
+	return len(assemblyLayers)
+}
+
+// layeredAssembly checks that only what lies above a package of the assembly imports it.
+func layeredAssembly(t *tree) (out []string) {
+	for _, f := range t.gos {
+		if within(f.dir, "node/internal/assembly") && assemblyLayer(f.dir) == len(assemblyLayers) {
+			out = append(out, t.at(f.syntax.Package, "package %s is in no layer: add it to internal/lint and docs/internals/DESIGN.md", f.dir))
+		}
+		for _, imp := range f.syntax.Imports {
+			p, _ := strconv.Unquote(imp.Path.Value)
+			target := strings.TrimPrefix(p, module+"/")
+			if within(target, "node/internal/assembly") && target != f.dir && assemblyLayer(target) <= assemblyLayer(f.dir) {
+				out = append(out, t.at(imp.Pos(), "%s must not import %s: imports point down", f.dir, target))
+			}
+		}
+	}
+	return out
+}
+
 func groupedOrigin(t *tree) []string { return grouped(t, "origin/internal", originGroups) }
 
 func groupedInternal(t *tree) []string { return grouped(t, "internal", internalGroups) }
@@ -241,6 +282,17 @@ func TestThePackagesOfNodeAreGrouped(t *testing.T) {
 	complains(t, groupedNode, "none of the groups", "node/internal/new/x.go", "package new")
 	content(t, groupedNode, "node/x.go", "package node", "node/control/new/x.go", "package new", "node/internal/titles/new/x.go", "package new")
 	holds(t, groupedNode)
+}
+
+// One role can be read and changed without the others, and a service without any.
+func TestTheAssemblyOfANodeIsLayered(t *testing.T) {
+	const top = "node/internal/assembly/"
+	importing := func(name string) string { return "package x\nimport _ \"weir/" + top + name + "\"" }
+	complains(t, layeredAssembly, "imports point down", top+"edgenode/x.go", importing("originnode"))
+	complains(t, layeredAssembly, "imports point down", "node/control/secrets/x.go", importing("lifecycle"))
+	complains(t, layeredAssembly, "in no layer", top+"new/x.go", "package new")
+	content(t, layeredAssembly, "node/x.go", importing("servenode"), top+"edgenode/x.go", importing("core"))
+	holds(t, layeredAssembly)
 }
 
 // A package's path says whether it is a protocol, a format, a transport, a store or a tool.
