@@ -125,18 +125,19 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	allocated := func(do func(round int)) uint64 {
-		least := uint64(math.MaxUint64) // timers add to some rounds
+	type cost struct{ bytes, objects uint64 }
+	allocated := func(do func(round int)) cost {
+		least := cost{math.MaxUint64, math.MaxUint64} // timers add to some rounds
 		for i := range 15 {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			do(i)
 			runtime.ReadMemStats(&after)
-			least = min(least, after.TotalAlloc-before.TotalAlloc)
+			least = cost{min(least.bytes, after.TotalAlloc-before.TotalAlloc), min(least.objects, after.Mallocs-before.Mallocs)}
 		}
 		return least
 	}
-	costs := func(channels int) (setting, page uint64) {
+	costs := func(channels int) (setting, page cost) {
 		var list api.ImportRequest
 		for i := range channels {
 			list.Entries = append(list.Entries, api.Entry{Title: fmt.Sprint("c", i), Input: fmt.Sprint("http://127.0.0.1:9/", i)})
@@ -155,11 +156,14 @@ func TestASettingAndAPageCostLittleBesideThousands(t *testing.T) {
 	const few, many = 50, 2000
 	setting, page := costs(few)
 	laterSetting, laterPage := costs(many)
-	t.Logf("a setting allocates %d and %d bytes, and a page %d and %d", setting, laterSetting, page, laterPage)
-	if laterSetting > setting+many*500 { // reading one again takes many times that
+	t.Logf("a setting allocates %+v and %+v, and a page %+v and %+v", setting, laterSetting, page, laterPage)
+	// The objects vary by less than 100 between runs, so one more for each channel shows. The bytes of a setting vary by 60 for
+	// each channel, and the names on a page take 18. Reading a channel again takes 14,000 bytes, and describing it 4,500.
+	grows := func(from, to cost) bool { return to.objects > from.objects+many/2 || to.bytes > from.bytes+many*200 }
+	if grows(setting, laterSetting) {
 		t.Error("the cost of a setting depends on the channels")
 	}
-	if laterPage > page+many*500 { // it has their names
+	if grows(page, laterPage) {
 		t.Error("a page describes other channels")
 	}
 }
