@@ -94,13 +94,13 @@ func relay(t *testing.T, server string, change func([]byte) bool) string {
 func isData(p []byte) bool   { return p[0]&0x80 == 0 }
 func isRepeat(p []byte) bool { return p[4]&0x04 != 0 }
 
-// A line loses 2 % of FFmpeg's packets. The clock is off by 0.8 %, which is as much as the latency after 50 of the 70 s.
+// A line loses 2 % of FFmpeg's packets. The clock is off by 0.2 %, far more than any real one, or by 140 ms in the 70 s.
 // Viewers would get damaged video from a slow clock, and a growing delay from a fast one.
 func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 	tier.In(t, tier.Timing)
 	t.Parallel()
 	const latency = 400 * time.Millisecond
-	for name, speed := range map[string]float64{"slow": 0.992, "fast": 1.008} {
+	for name, speed := range map[string]float64{"slow": 0.998, "fast": 1.002} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
@@ -128,14 +128,16 @@ func TestSRTRepairsLossesWhileTheClockDrifts(t *testing.T) {
 			})
 			push(t, "srt://"+addr+"?pkt_size=1316&streamid="+secret, "-re -f lavfi -i testsrc2=size=160x90:rate=100", x264, "-t 70 -f mpegts")
 			lost, late := next(t, ended, "end").Datagrams()
-			last := slices.Sorted(slices.Values(delays[len(delays)*9/10:]))
-			delay := last[len(last)/2]
-			t.Logf("%d packets were dropped, %d stayed lost, %d came late; the last ones took %v", sent.Load()/50, lost, late, delay.Round(time.Millisecond))
+			median := func(d []time.Duration) time.Duration { return slices.Sorted(slices.Values(d))[len(d)/2] }
+			first, delay := median(delays[:len(delays)/20]), median(delays[len(delays)*9/10:])
+			t.Logf("%d packets were dropped, %d stayed lost, %d came late; the first ones took %v, and the last ones %v",
+				sent.Load()/50, lost, late, first.Round(time.Millisecond), delay.Round(time.Millisecond))
 			if sent.Load() < 2000 || lost > 0 {
 				t.Fail()
 			}
 			// gosrt corrects the clock by the mean of each 1,000 acknowledgements, which take 23 s on this line. Just
-			// before a correction it therefore lags by 270 ms, and misses the first bar if the test ends then.
+			// before a correction it therefore lags by 70 ms. Without corrections the delay would change by 130 ms.
+			tier.AtMost(t, "the change of the delay", (delay - first).Abs(), latency/4)
 			tier.AtMost(t, "the latency that the drift has used up", max(0, latency-delay), latency/2)
 			tier.AtMost(t, "the delay of the last packets", delay, 2*latency)
 		})
