@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"flag"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -11,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"weir/bench/tier"
 	"weir/internal/protocol/lineup"
 	"weir/internal/protocol/neighbours"
 	"weir/internal/protocol/profile"
@@ -19,14 +19,13 @@ import (
 )
 
 var (
-	ratings  = flag.String("ratings", "", "a file whose lines have a viewer, a title, a rating and Unix seconds, such as u.data of GroupLens's MovieLens 100K")
-	leastHit = flag.Float64("least", 27, "for how many percent of the viewers For you must have the hidden title")
-	tieSeed  = flag.Uint64("ties", 1, "the seed by which titles with the same time are ordered")
+	ratings = flag.String("ratings", "", "for BenchmarkForYou, a file whose lines have a viewer, a title, a rating and Unix seconds, such as u.data of GroupLens's MovieLens 100K; default: generated viewers")
+	tieSeed = flag.Uint64("ties", 1, "the seed by which titles with the same time are ordered")
 )
 
 // readRatings returns each viewer's titles, the latest first. Those with the same time are shuffled, since the order of a
 // file may give the last one away.
-func readRatings(t *testing.T) (viewers [][]viewerapi.MemoryItem) {
+func readRatings(t testing.TB) (viewers [][]viewerapi.MemoryItem) {
 	text, err := os.ReadFile(*ratings)
 	if err != nil {
 		t.Fatal(err)
@@ -41,6 +40,9 @@ func readRatings(t *testing.T) (viewers [][]viewerapi.MemoryItem) {
 			byViewer[fields[0]] = append(byViewer[fields[0]], viewerapi.MemoryItem{Kind: viewerapi.Video, Name: fields[1], At: 1000 * seconds, Finished: true})
 		}
 	}
+	if len(byViewer) == 0 {
+		t.Fatalf("-ratings: %s has no line with a viewer, a title, a rating and a time", *ratings)
+	}
 	random := rand.New(rand.NewPCG(*tieSeed, 0))
 	for _, name := range slices.Sorted(maps.Keys(byViewer)) {
 		items := byViewer[name]
@@ -51,12 +53,55 @@ func readRatings(t *testing.T) (viewers [][]viewerapi.MemoryItem) {
 	return viewers
 }
 
-// Each viewer's last title is hidden. The others pass through a profile's merge, the learner and the API, with their bounds.
-func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
-	if *ratings == "" {
-		tier.Unsupported(t, "it needs -ratings")
+// generateViewers returns viewers of ten genres with 30 titles each. Four of five titles of a viewer are of their own
+// genre, and the titles of a genre differ in popularity.
+func generateViewers() (viewers [][]viewerapi.MemoryItem) {
+	const genres, titles, history = 10, 30, 12
+	random := rand.New(rand.NewPCG(1, 0))
+	for viewer := range 400 {
+		var items []viewerapi.MemoryItem
+		for len(items) < history {
+			genre := viewer % genres
+			if random.IntN(5) == 0 {
+				genre = random.IntN(genres)
+			}
+			name := fmt.Sprintf("g%d-%d", genre, min(random.IntN(titles), random.IntN(titles)))
+			if !slices.ContainsFunc(items, func(item viewerapi.MemoryItem) bool { return item.Name == name }) {
+				items = append(items, viewerapi.MemoryItem{Kind: viewerapi.Video, Name: name, At: int64(history-len(items)) * 1000, Finished: true})
+			}
+		}
+		viewers = append(viewers, items)
 	}
-	viewers, audiences := readRatings(t), map[string]int{}
+	return viewers
+}
+
+// A row that knew each viewer's genre would have the title for about three quarters of them.
+func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
+	forYou, popular := hitRates(t, generateViewers())
+	t.Logf("For you has the hidden title for %.1f %%, and the most watched for %.1f %%", forYou, popular)
+	if forYou < 50 || forYou < 2*popular {
+		t.Error("want it for half of the viewers, and twice as often as the most watched")
+	}
+}
+
+// BenchmarkForYou reports the hit rates on the data set that -ratings names.
+func BenchmarkForYou(b *testing.B) {
+	viewers := generateViewers()
+	if *ratings != "" {
+		viewers = readRatings(b)
+	}
+	var forYou, popular float64
+	for b.Loop() {
+		forYou, popular = hitRates(b, viewers)
+	}
+	b.ReportMetric(forYou, "%hits")
+	b.ReportMetric(popular, "%hits-of-most-watched")
+}
+
+// hitRates hides each viewer's last title, and returns for how many percent of them For you has it, and a row of the most
+// watched. The other titles pass through a profile's merge, the learner and the API, with their bounds.
+func hitRates(t testing.TB, viewers [][]viewerapi.MemoryItem) (hits, popularHits float64) {
+	audiences := map[string]int{}
 	l, isListed := &lineup.Piece{Channels: []*lineup.Entry{}}, map[string]bool{}
 	var learner neighbours.Learner
 	var histories [][]viewerapi.MemoryItem
@@ -78,7 +123,6 @@ func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
 	r := newRig(t, l, "")
 	r.learn(&learner)
 	mostWatched := slices.SortedFunc(maps.Keys(audiences), func(a, b string) int { return cmp.Or(audiences[b]-audiences[a], cmp.Compare(a, b)) })
-	var hits, popularHits float64
 	for i, items := range viewers {
 		hidden, share := items[0].Name, 100/float64(len(viewers))
 		var watched []string
@@ -98,8 +142,5 @@ func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
 			popularHits += share
 		}
 	}
-	t.Logf("%d viewers, %d titles: For you has the hidden title for %.1f %%, and the most watched for %.1f %%", len(viewers), len(l.Videos), hits, popularHits)
-	if hits < *leastHit {
-		t.Errorf("want at least %v %%", *leastHit)
-	}
+	return hits, popularHits
 }
