@@ -36,7 +36,11 @@ func newLoopDisk(t *testing.T) *loopDisk {
 	t.Helper()
 	tier.Long(t)
 	d := &loopDisk{t, filepath.Join(t.TempDir(), "image"), t.TempDir()}
-	out, err := exec.Command("sh", "-c", `truncate -s 128M "$0" && mkfs.ext4 -q -m 0 "$0" && mount -o loop,errors=remount-ro "$0" "$1"`, d.image, d.dir).CombinedOutput()
+	tier.Need(t, "mkfs.ext4", "mount", "fsfreeze")
+	if out, err := exec.Command("mkfs.ext4", "-q", "-m", "0", d.image, "128M").CombinedOutput(); err != nil {
+		t.Fatalf("mkfs.ext4: %v: %s", err, out)
+	}
+	out, err := exec.Command("mount", "-o", "loop,errors=remount-ro", d.image, d.dir).CombinedOutput()
 	if err != nil {
 		tier.Unsupported(t, "it needs root and a loop device: ", err, string(out))
 	}
