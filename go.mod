@@ -11,7 +11,7 @@ require (
 	github.com/alecthomas/kong v1.17.0
 	github.com/asticode/go-astits v1.17.0
 	github.com/bluenviron/gohlslib/v2 v2.4.10
-	github.com/bluenviron/gortmplib v1.0.1
+	github.com/bluenviron/gortmplib v1.0.1 // held back: later releases refuse video with several parameter sets (TestVideoMayHaveSeveralParameterSets)
 	github.com/bluenviron/mediacommon/v2 v2.11.0
 	github.com/bmatcuk/doublestar/v4 v4.10.9
 	github.com/caddyserver/certmagic v0.26.1
@@ -52,13 +52,13 @@ require (
 	github.com/quic-go/quic-go v0.67.0
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3
 	github.com/ulikunitz/xz v0.5.18
-	github.com/valyala/fasthttp v1.81.0
+	github.com/valyala/fasthttp v1.81.0 // held back: 1.82 to 1.86 need an untagged revision of go-brrr, which the module proxy does not serve
 	github.com/wneessen/go-mail v0.8.2
 	github.com/xhit/go-str2duration/v2 v2.2.0
 	go.etcd.io/bbolt v1.5.1
 	go.uber.org/goleak v1.3.0
 	go.uber.org/zap v1.28.0
-	go.yaml.in/yaml/v3 v3.0.6
+	go.yaml.in/yaml/v3 v3.0.6 // held back: v4.0.0 refuses configs that weir accepts (TestLenientYAMLKeepsItsMeaning)
 	golang.org/x/crypto v0.62.0
 	golang.org/x/image v0.49.0
 	golang.org/x/net v0.65.0
