@@ -43,6 +43,7 @@ func TestAListIsImportedAndUpdated(t *testing.T) {
 	}
 	definitions := func() string {
 		text, _ := os.ReadFile(stored)
+		text = regexp.MustCompile(`.*"# checksum .*`).ReplaceAll(text, nil)
 		return strings.ReplaceAll(strings.Join(strings.Fields(string(text)), ""), provider.URL, "HOST")
 	}
 	news := func(token string) string {

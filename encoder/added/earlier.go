@@ -5,11 +5,28 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
+	"regexp"
+	"strings"
 
 	"weir/internal/storage/records"
 )
+
+// blankChecksum matches the last line of a file that a release up to 1.2 wrote: the CRC-32 of the text before that line, with
+// a space for each 0 and a tab for each 1.
+var blankChecksum = regexp.MustCompile(`\n([ \t]{32})\s*$`)
+
+// isEarlierFileEdited is [Channels.isEdited] for a file without the checksum's member.
+func (c *Channels) isEarlierFileEdited(ctx context.Context, text []byte) (bool, error) {
+	at := blankChecksum.FindSubmatchIndex(text)
+	if at == nil {
+		return c.migrate(ctx)
+	}
+	bits := strings.NewReplacer(" ", "0", "\t", "1").Replace(string(text[at[2]:at[3]]))
+	return bits != fmt.Sprintf("%032b", crc32.ChecksumIEEE(text[:at[0]])), nil
+}
 
 // A history is how releases without records kept the channels of a pair: the last change of each key.
 type history map[string]struct {

@@ -6,13 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
-	"strings"
 
 	"weir/internal/format/textfile"
 	"weir/internal/storage/disk"
@@ -21,20 +18,6 @@ import (
 
 // ignoredSuffix makes the name under which an outdated file is kept.
 const ignoredSuffix = ".ignored"
-
-// sealed returns a text with a last line that has its checksum. By that weir recognises a file that it wrote at any time
-// from one that an operator has edited to the same content. The line has only spaces and tabs, which readers of JSON skip.
-func sealed(text []byte) []byte {
-	bits := fmt.Sprintf("\n%032b\n", crc32.ChecksumIEEE(text))
-	return append(slices.Clip(text), strings.NewReplacer("0", " ", "1", "\t").Replace(bits)...)
-}
-
-func isSealed(text []byte) bool {
-	return bytes.Equal(sealed(bytes.TrimRight(text, " \t\n")), text)
-}
-
-// seal matches the last line of a file that was sealed, whether it has been edited since or not.
-var seal = regexp.MustCompile(`\n[ \t]{32}\s*$`)
 
 func equal(a, b texts) bool {
 	return maps.EqualFunc(a, b, func(x, y json.RawMessage) bool { return bytes.Equal(x, y) })
@@ -101,7 +84,7 @@ func (c *Channels) writeFile(changes texts) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := disk.ReplaceShared(disk.Private(), c.opts.File, sealed(next.text())); err != nil {
+	if err := disk.ReplaceShared(disk.Private(), c.opts.File, next.text()); err != nil {
 		return err
 	}
 	c.rendering = next
@@ -157,12 +140,13 @@ func (c *Channels) readFile() error {
 	}
 	c.saved = entriesOf(values)
 	wins := !c.opts.Paired
-	if c.opts.Paired && !isSealed(text) {
-		if wins, err = c.migrate(ctx); err != nil {
+	if c.opts.Paired {
+		if wins, err = c.isEdited(ctx, text, values); err != nil {
 			return err
 		}
-		wins = wins || seal.Match(text)  // so it is no copy from before the upgrade, whatever it says
-		defer func() { c.saved = nil }() // so that it is sealed
+	}
+	if c.opts.Paired && wins {
+		defer func() { c.saved = nil }() // so that it gets a new checksum
 	}
 	stored := c.all()
 	switch {
@@ -185,4 +169,14 @@ func (c *Channels) readFile() error {
 		c.opts.Log.Warn("the ignored copy of encoder.channels_file cannot be kept", "file", aside, "error", err)
 	}
 	return nil
+}
+
+// isEdited reports whether a file, whose entries are c.saved, differs from what weir wrote into it.
+func (c *Channels) isEdited(ctx context.Context, text []byte, values texts) (bool, error) {
+	if !bytes.Contains(text, []byte(`"`+checksumPrefix)) {
+		return c.isEarlierFileEdited(ctx, text)
+	}
+	read, err := rendering{}.with(c.saved)
+	_, matches := values[read.checksum()]
+	return !matches, err
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -153,12 +154,37 @@ func TestOnlyAnEditOfTheFileIsAChange(t *testing.T) {
 	a.restart()
 	agree(a, b, "news=two sport=three")
 
-	a.startWith(strings.TrimSpace(old))
+	a.startWith(strings.NewReplacer("\n", "\r\n", "  ", "\t").Replace(old)) // only an editor has saved it
+	agree(a, b, "news=two sport=three")
+
+	a.startWith(regexp.MustCompile(".*"+checksumPrefix+".*\n").ReplaceAllString(old, ""))
 	agree(a, b, "news=one")
 	a.startWith(strings.Replace(a.read(), `"one"`, `"four", "on_air": false`, 1))
 	agree(a, b, "news=four(stopped)")
 	a.startWith(`{"odd": 5}`)
 	agree(a, b, "odd=")
+}
+
+// fileOf12 is as release 1.2 wrote it, with a checksum of spaces and tabs.
+const fileOf12 = "{\n  \"news\": {\n    \"input\": \"one\"\n  }\n}\n \t \t\t \t \t  \t    \t\t\t\t  \t \t\t\t   \t\t\n"
+
+func TestOnlyAnEditOfAFileOfRelease12IsAChange(t *testing.T) {
+	a, b := sites(t)
+	a.add("news", "two")
+	a.startWith(fileOf12)
+	agree(a, b, "news=two")
+	if kept, err := os.ReadFile(a.file + ignoredSuffix); string(kept) != fileOf12 {
+		t.Errorf("the copy is not kept: %v", err)
+	}
+	a.startWith(strings.Replace(fileOf12, "one", "three", 1))
+	agree(a, b, "news=three")
+
+	edited := a.read() // weir has written it anew, so it does not win a second time
+	a.add("news", "four")
+	a.startWith(edited)
+	agree(a, b, "news=four")
+	a.startWith(strings.TrimSpace(fileOf12))
+	agree(a, b, "news=one")
 }
 
 // Neither a new store.dir nor one start with a foreign one changes what the peer has.

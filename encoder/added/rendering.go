@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -40,14 +41,25 @@ func (r rendering) with(entries texts) (rendering, error) {
 	return append(next, r...), nil
 }
 
-// text returns the object, as [json.MarshalIndent] would write it.
+// checksumPrefix begins the name of the file's first member, which no channel can have. Its value is null, so that release
+// 1.2 skips it too.
+const checksumPrefix = "# checksum "
+
+// checksum returns the name of the member by which weir tells a file that it wrote, at any time, from an edited one.
+func (r rendering) checksum() string {
+	var sum uint32
+	for _, m := range r {
+		sum = crc32.Update(sum, crc32.IEEETable, m.text)
+	}
+	return fmt.Sprintf("%s%08x", checksumPrefix, sum)
+}
+
+// text returns the object with its checksum, indented as by [json.MarshalIndent].
 func (r rendering) text() []byte {
-	if len(r) == 0 {
-		return []byte("{}")
+	members := make([][]byte, 1, 1+len(r))
+	members[0] = fmt.Appendf(nil, "{\n  %q: null", r.checksum())
+	for _, m := range r {
+		members = append(members, m.text)
 	}
-	members := make([][]byte, len(r))
-	for i, m := range r {
-		members[i] = m.text
-	}
-	return slices.Concat([]byte("{"), bytes.Join(members, []byte(",")), []byte("\n}"))
+	return append(bytes.Join(members, []byte(",")), "\n}\n"...)
 }

@@ -13,10 +13,12 @@ func TestARenderingEqualsTheJSONOfAllEntries(t *testing.T) {
 		t.Helper()
 		maps.Copy(all, changes)
 		maps.DeleteFunc(all, func(_ string, entry json.RawMessage) bool { return entry == nil })
-		want, _ := json.MarshalIndent(all, "", "  ")
 		var err error
 		r, err = r.with(changes)
-		if err != nil || string(r.text()) != string(want) {
+		members := texts{r.checksum(): nil}
+		maps.Copy(members, all)
+		want, _ := json.MarshalIndent(members, "", "  ")
+		if err != nil || string(r.text()) != string(want)+"\n" {
 			t.Fatalf("%v:\n%s\nwant\n%s", err, r.text(), want)
 		}
 	}
