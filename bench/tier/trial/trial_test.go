@@ -9,6 +9,7 @@ package trial
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -40,6 +41,10 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		binary = weir
+		flag.Parse()
+		if testing.Short() {
+			return tier.WithFFmpegsAnswers(m.Run)
+		}
 		return m.Run()
 	}))
 }
