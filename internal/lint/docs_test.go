@@ -27,6 +27,10 @@ var (
 
 // docLinks follows every relative link of every page, to the heading.
 func docLinks(t *tree) (out []string) {
+	headings := map[string][]string{}
+	for _, page := range t.with(".md") {
+		headings[page] = anchors(t.text(page))
+	}
 	for _, page := range t.with(".md") {
 		t.lines(page, func(n int, line string) {
 			for _, m := range mdLink.FindAllStringSubmatch(mdCode.ReplaceAllString(line, ""), -1) {
@@ -40,7 +44,7 @@ func docLinks(t *tree) (out []string) {
 				}
 				if _, err := fs.Stat(t.fsys, file); err != nil {
 					out = append(out, fmt.Sprintf("%s:%d: the link leads nowhere: %s", page, n, m[1]))
-				} else if anchor != "" && !slices.Contains(anchors(t.text(file)), anchor) {
+				} else if anchor != "" && !slices.Contains(headings[file], anchor) {
 					out = append(out, fmt.Sprintf("%s:%d: no such heading: %s", page, n, m[1]))
 				}
 			}
