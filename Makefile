@@ -22,6 +22,9 @@ export CGO_ENABLED = 0
 ifeq ($(MAKELEVEL),0)
 export GOFLAGS := '-toolexec=env GOGC=off GOMEMLIMIT=768MiB' -gcflags=all=-dwarf=false $(shell go env GOFLAGS 2>/dev/null)
 endif
+# These packages are large, and no cache hit passes through them. Without inlining they compile a quarter faster.
+NOT_INLINED = weir/cmd/... weir/node/... weir/bench/... weir/encoder/... github.com/jackc/... github.com/minio/minio-go/...
+test check lint race: GOFLAGS += $(foreach packages,$(NOT_INLINED),'-gcflags=$(packages)=-dwarf=false -l')
 TIERS     = origin edge wire encoder node players app admin deploy docs kodi devices
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 # With these variables a target checks less than by default, or another binary.
