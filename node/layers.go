@@ -71,7 +71,7 @@ func (l *layered[C]) reload() (Applied, error) {
 	})
 }
 
-// ApplyLayers implements [Node.ApplyLayers].
+// applyLayers implements [Node.ApplyLayers].
 func (l *layered[C]) applyLayers() (Applied, error) {
 	l.changing.Lock()
 	defer l.changing.Unlock()

@@ -244,7 +244,7 @@ func (n *Node) drainFor(delay time.Duration) {
 	}
 }
 
-// Leave hands the node's channels over to the others of its fleet, if it is in one.
+// leaveFleet hands the node's channels over to the others of its fleet, if it is in one.
 func (n *Node) leaveFleet() {
 	if f := n.core.Membership.Fleet; f != nil {
 		fleetnode.Leave(context.Background(), f)

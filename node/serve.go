@@ -80,7 +80,7 @@ func newJoined[C config.Origin | config.Edge](o Options[config.Serve], part func
 	return n, nil
 }
 
-// PrepareRestart tries what could keep the next node from starting with its database. Then it announces the restart, so that
+// prepareRestart tries what could keep the next node from starting with its database. Then it announces the restart, so that
 // connections wait for that node.
 func (n *Node) prepareRestart(ctx context.Context, reread func() (*config.Serve, error)) error {
 	if reread == nil {

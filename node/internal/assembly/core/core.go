@@ -46,7 +46,7 @@ func (a Addrs) LogFields() (fields []any) {
 }
 
 // A Node is what every node has, whatever its role. An origin, an edge or an encoder is made with it, and adds to its
-// fields until [Node.ServeAdmin] is called. After that no field is assigned.
+// fields until [Node.ServeAdmin] is called.
 type Node struct {
 	// What the parts are made with.
 	Log       *slog.Logger

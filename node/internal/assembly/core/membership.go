@@ -99,7 +99,7 @@ func (p *Membership) StopForChange() {
 	}
 }
 
-// OtherNodes returns the names of the other living nodes of the fleet.
+// otherNodes returns the names of the other living nodes of the fleet.
 func (p *Membership) otherNodes() []string {
 	if p.Fleet == nil {
 		return nil

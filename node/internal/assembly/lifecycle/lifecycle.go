@@ -18,17 +18,17 @@ import (
 type Lifecycle struct {
 	log    *slog.Logger
 	failed chan error // holds the first part that ended by itself
-	began  time.Time  // when start was called
+	began  time.Time  // when Start was called
 	// ViewersServed is closed when viewers have had their head start after the parts have started.
 	ViewersServed chan struct{}
-	Stopping      atomic.Bool // stop was called
+	Stopping      atomic.Bool // Stop was called
 
 	mu     sync.Mutex // guards what follows
 	begun  bool       // started, or closed without
 	reads  []func() (done <-chan struct{})
 	starts []func()
 	stops  []stopStep
-	hung   bool // of stop alone: a part did not end in time
+	hung   bool // of Stop alone: a part did not end in time
 }
 
 // A stopStep stops one part. Ctx bounds how long it may wait.
@@ -42,7 +42,7 @@ func New(log *slog.Logger) *Lifecycle {
 	return &Lifecycle{log: log, failed: make(chan error, 1), ViewersServed: make(chan struct{})}
 }
 
-// OnStart registers what start calls. It may block only for moments.
+// OnStart registers what Start calls. It may block only for moments.
 func (l *Lifecycle) OnStart(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -207,7 +207,7 @@ func (l *Lifecycle) Stop(ctx context.Context) {
 	}
 }
 
-// How long stop waits for a background task that was cancelled: longer than any of them takes,
+// How long Stop waits for a background task that was cancelled: longer than any of them takes,
 // and once one hangs, hardly longer than most take.
 const (
 	waitFirst = 4 * time.Second

@@ -68,7 +68,7 @@ type Viewers struct {
 	ACME                   *acme.Manager        // nil: not configured
 }
 
-// OpenViewers opens the sockets. Connections wait until serve is called and the node starts.
+// OpenViewers opens the sockets. Connections wait until Serve is called and the node starts.
 func OpenViewers(life *lifecycle.Lifecycle, o listen.Options, address string, t *config.TLS) (v *Viewers, err error) {
 	v = &Viewers{Name: "viewers", sockets: o.Sockets}
 	if address != config.NoListener {

@@ -71,8 +71,8 @@ func (p *Part) Role() core.Role {
 		Drain:    func() config.Drain { return p.live.Get().Drain }}
 }
 
-// A Part is the origin of a node. It assembles the parts of that origin, and changes them at a reload. The parts do not know it: each receives
-// the ones that it needs.
+// A Part is the origin of a node. It assembles the parts of that origin, and changes them at a reload. The parts do not
+// know it: each receives the ones that it needs.
 type Part struct {
 	*core.Node
 	o    Options
