@@ -31,7 +31,7 @@ tests     = go run ./bench/tier/run -run '$(value RUN)'
 NARROWING = MAKEFLAGS ARGS AT_ONCE CHANNELS FFMPEGS FOR MEMORY QUERY REF RETURNS TRACES VIEWERS WEIR WEIR_DIST WEIR_TEST_BINARY WEIR_TEST_PAGES
 tool      = go tool -modfile=.ci/tools/go.mod
 submake   = $(MAKE) --no-print-directory
-PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')
+PKGS      = $$(go list ./... | grep -vE '/bench/(internal/fixture/chromium|load/(growth|lines)|tier/(devices|e2e|hosts|install|kodi|manual|sim|trial))$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
 
 # An absolute path, which unlike that of abspath may contain spaces.
@@ -151,7 +151,7 @@ deps: ## install the tools of all tiers (Debian, Ubuntu), or say what to install
 
 # Go compiles while apt installs. The tests report whatever fails here.
 precompile:
-	@go build ./node/config ./edge/... ./origin/... ./encoder/... ./internal/... ./bench/fixture/... ./bench/tier/run >/dev/null 2>&1 || true
+	@go build ./node/config ./edge/... ./origin/... ./encoder/... ./internal/... ./bench/fixture/... ./bench/internal/... ./bench/tier/run >/dev/null 2>&1 || true
 
 tiers:
 	@$(submake) deps
@@ -247,7 +247,7 @@ bench-lines: $(if $(WEIR),pages,quick) ## stalls, latency and first frames in Ch
 		$(FOR:%=-for %) $(AT_ONCE:%=-at-once %) $(RETURNS:%=-returns %)
 
 bench-chromium: pages ## how often Chromium's own player and hls.js fail at discontinuities, by how audio and video are packaged (45 minutes; BENCH=Held)
-	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/fixture/chromium
+	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/internal/fixture/chromium
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
 	@.ci/deps bench

@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"weir/cmd/weir/usage"
+	"weir/cmd/weir/internal/usage"
 )
 
 // The commands in this file describe weir itself.

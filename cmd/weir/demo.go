@@ -12,7 +12,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/sys/unix"
 
-	"weir/cmd/weir/demo"
+	"weir/cmd/weir/internal/demo"
 	"weir/node/config"
 	"weir/node/system/logqueue"
 )

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/cmd/weir/doctor"
+	"weir/cmd/weir/internal/doctor"
 	"weir/node/operations/headroom"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"weir/cmd/weir/doctor"
+	"weir/cmd/weir/internal/doctor"
 	"weir/internal/protocol/api"
 	"weir/node/config"
 	"weir/node/operations/headroom"

@@ -191,16 +191,16 @@ var fences = []fence{
 	{path: "go.uber.org/zap", places: []string{"edge/acme"}},           // certmagic's log
 	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/fixture/testca"}},
 	{path: "github.com/miekg/dns", places: []string{"bench/fixture/testca"}},
-	{path: "github.com/chromedp/chromedp", places: []string{"bench/fixture/chromium"}, tests: true},
-	{path: "github.com/chromedp/cdproto", places: []string{"bench/fixture/chromium"}, tests: true}, // what Chromium says of its network
+	{path: "github.com/chromedp/chromedp", places: []string{"bench/internal/fixture/chromium"}, tests: true},
+	{path: "github.com/chromedp/cdproto", places: []string{"bench/internal/fixture/chromium"}, tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/fixture/webdriver"}, tests: true},                                                                                                                     // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
+	{path: "golang.org/x/net", places: []string{"node/config/weborigin.go", "internal/format/textfile/reader.go", "internal/transport/wire/h2", "encoder/internal/datagram", "encoder/input/ipv6.go", "origin/restream", "bench/internal/fixture/webdriver"}, tests: true},                                                                                                            // hosts as browsers write them; encodings that XML declares; HTTP/2 frame by frame; multicast groups; WebSocket
 	{path: "golang.org/x/text", places: []string{"edge/internal/browse/text.go", "origin/catalog/internal/guide", "origin/jobs/name.go", "origin/jobs/internal/tree", "node/internal/control/operators", "internal/protocol/subscriber", "origin/film/internal/hlsfolder", "encoder/internal/teletext", "internal/format/textfile", "internal/format/timedtext/stl.go"}, tests: true}, // letters with accents; encodings
 	{path: "github.com/gogs/chardet", places: []string{"internal/format/textfile/detect.go"}},
 	{path: "golang.org/x/crypto", places: []string{"node/internal/control/operators"}},
 	{path: "golang.org/x/term", places: []string{"cmd/weir/accounts.go", "cmd/weir/secret_args.go"}},
-	{path: "golang.org/x/image", places: []string{"cmd/weir/demo/artwork", "node/internal/viewers/player/icon.go", "internal/format/imagefile"}},
+	{path: "golang.org/x/image", places: []string{"cmd/weir/internal/demo/artwork", "node/internal/viewers/player/icon.go", "internal/format/imagefile"}},
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/getkin/kin-openapi", tests: true},
 	{path: "github.com/santhosh-tekuri/jsonschema/v6", tests: true},
@@ -256,7 +256,7 @@ func TestTheImportTableCanFail(t *testing.T) {
 	complains(t, importTable, "imports point down", "origin/x.go", "package origin\nimport _ \"weir/bench/tier\"")
 	complains(t, importTable, "only by HTTP", "edge/cluster/x.go", "package cluster\nimport _ \"weir/origin/film\"")
 	complains(t, importTable, "only by HTTP", "origin/x.go", "package origin\nimport _ \"weir/edge\"")
-	complains(t, importTable, "cmd is the top layer", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/usage\"")
+	complains(t, importTable, "cmd is the top layer", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/internal/usage\"")
 	complains(t, importTable, "only cmd and bench", "edge/x_test.go", "package edge\nimport _ \"weir/node\"")
 	complains(t, importTable, "in no layer", "util/x.go", "package util")
 	content(t, importTable,

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/internal/base/backoff"
 	"weir/internal/format/mpegts/damagetest"
 	"weir/internal/protocol/api"

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weir/bench/fixture/pgserver"
-	"weir/bench/fixture/served"
 	"weir/bench/fixture/videos"
+	"weir/bench/internal/fixture/served"
 )
 
 // A service is one weir serve, a pair or a fleet, at which the steps of features are done. Each ends the measurement if

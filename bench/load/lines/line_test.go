@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/bench/fixture/tun"
+	"weir/bench/internal/fixture/tun"
 )
 
 // addresses counts the viewers' addresses. None is used twice, so the server's kernel knows nothing of a new line.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/bench/fixture/tun"
+	"weir/bench/internal/fixture/tun"
 	"weir/bench/tier"
 )
 

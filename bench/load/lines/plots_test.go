@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // plotStep is the time between two values of a plot.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

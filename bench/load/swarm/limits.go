@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // A Limit is one cause of what went wrong for viewers.

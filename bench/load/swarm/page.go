@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 	"weir/internal/format/units"
 )
 

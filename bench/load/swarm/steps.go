@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // A StepTally is what viewers saw of one step. Such tallies add up, percentiles included.

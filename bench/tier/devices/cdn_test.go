@@ -3,7 +3,7 @@ package devices
 import (
 	"testing"
 
-	"weir/bench/fixture/nginxcdn"
+	"weir/bench/internal/fixture/nginxcdn"
 	"weir/bench/tier"
 )
 

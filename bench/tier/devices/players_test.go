@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/bench/fixture/kodi"
+	"weir/bench/internal/fixture/kodi"
 	"weir/bench/tier"
 )
 

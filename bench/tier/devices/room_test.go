@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/xvfb"
+	"weir/bench/internal/fixture/xvfb"
 	"weir/bench/tier"
 )
 

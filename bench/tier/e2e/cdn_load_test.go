@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/bench/fixture/nginxcdn"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/nginxcdn"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

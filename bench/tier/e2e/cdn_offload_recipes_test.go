@@ -26,8 +26,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/nginxcdn"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/nginxcdn"
 	"weir/bench/tier"
 	"weir/edge/cdn/signature"
 )

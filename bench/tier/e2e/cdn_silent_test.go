@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/nginxcdn"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/nginxcdn"
 	"weir/bench/tier"
 	"weir/internal/transport/certificate"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

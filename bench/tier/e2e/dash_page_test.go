@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/keyserver"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/format/timedtext"
 )

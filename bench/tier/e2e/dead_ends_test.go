@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

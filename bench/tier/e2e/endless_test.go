@@ -22,8 +22,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/served"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/format/mpegts/streamtest"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

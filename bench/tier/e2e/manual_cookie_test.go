@@ -12,8 +12,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 	"weir/bench/tier/manual"
 )

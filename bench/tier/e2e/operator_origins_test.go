@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

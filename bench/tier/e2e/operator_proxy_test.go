@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
-	"weir/bench/fixture/webdriver"
+	"weir/bench/internal/fixture/served"
+	"weir/bench/internal/fixture/webdriver"
 	"weir/bench/tier"
 )
 

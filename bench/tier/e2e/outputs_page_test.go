@@ -3,8 +3,8 @@ package e2e
 import (
 	"testing"
 
-	"weir/bench/fixture/served"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/viewerapi"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 )
 
 // playerHouse is an origin with more config, and an edge that has the player and requires tokens.

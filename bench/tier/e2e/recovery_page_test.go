@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

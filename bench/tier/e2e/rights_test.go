@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
 	"weir/bench/fixture/testport"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/playlist"
 	"weir/token"

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

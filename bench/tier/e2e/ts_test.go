@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"weir/bench/fixture/keyserver"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 )
 

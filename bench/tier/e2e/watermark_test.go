@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/nginxcdn"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/nginxcdn"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

@@ -17,9 +17,9 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/served"
 	"weir/bench/fixture/videos"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/served"
 	"weir/bench/tier"
 	"weir/internal/protocol/api"
 )

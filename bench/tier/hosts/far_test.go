@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/tun"
+	"weir/bench/internal/fixture/tun"
 	"weir/bench/tier"
 )
 

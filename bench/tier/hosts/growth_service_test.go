@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

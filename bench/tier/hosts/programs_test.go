@@ -14,9 +14,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
-	"weir/bench/fixture/kodi"
-	"weir/bench/fixture/xvfb"
+	"weir/bench/internal/fixture/chromium"
+	"weir/bench/internal/fixture/kodi"
+	"weir/bench/internal/fixture/xvfb"
 	"weir/bench/tier"
 	"weir/internal/base/backoff"
 )

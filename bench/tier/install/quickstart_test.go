@@ -16,8 +16,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
 	"weir/bench/fixture/testca"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 	"weir/bench/tier/manual"
 )

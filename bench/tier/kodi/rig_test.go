@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
-	"weir/bench/fixture/kodi"
-	"weir/bench/fixture/xvfb"
+	"weir/bench/internal/fixture/kodi"
+	"weir/bench/internal/fixture/xvfb"
 	"weir/bench/tier"
 )
 

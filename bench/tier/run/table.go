@@ -31,9 +31,9 @@ func areas() []tier.Name {
 // paths gives the tiers of the tests in a directory and below it; the longest path counts. A test in a directory that is
 // not listed must name its own.
 var paths = map[string][]tier.Name{
-	"cmd/weir":        {node, docs},
-	"cmd/weir/demo":   {deploy},
-	"cmd/weir/doctor": {docs, deploy},
+	"cmd/weir":                 {node, docs},
+	"cmd/weir/internal/demo":   {deploy},
+	"cmd/weir/internal/doctor": {docs, deploy},
 
 	"node":                         {node, docs},
 	"node/operations/admin":        {node, admin},
@@ -261,7 +261,7 @@ var punctual = []string{"edge/acme", "edge/census", "edge/cluster", "edge/hooks"
 
 // unpooled are the packages that run one at a time, like suites. Beside other packages, their nodes miss
 // deadlines, and their transcoding jobs get no CPU time, since those have the lowest priority.
-var unpooled = []string{"cmd/weir/demo", "node"}
+var unpooled = []string{"cmd/weir/internal/demo", "node"}
 
 func isConcurrent(t test) bool { return within(t.dir, concurrent) }
 

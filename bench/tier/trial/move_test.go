@@ -18,7 +18,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 )
 
 const hlsJS = "../../../ui/node_modules/hls.js/dist/hls.min.js"

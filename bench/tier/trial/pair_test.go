@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/fixture/chromium"
+	"weir/bench/internal/fixture/chromium"
 	"weir/bench/tier"
 )
 

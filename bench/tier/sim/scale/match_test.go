@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // smallDeployment returns that of make scale with few edges, whose links the viewers of the highest variant fill to a load.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // Report describes a run of [Match], and any number of runs of [LostZone], [ScaleIn] and [Suffering]. Each of those has one section,

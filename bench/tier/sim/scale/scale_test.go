@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 	"weir/bench/tier"
 )
 

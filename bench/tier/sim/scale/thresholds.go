@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // What any deployment has to reach in a match. These are requirements, and rest on no run.

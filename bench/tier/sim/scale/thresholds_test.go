@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/report"
+	"weir/bench/internal/report"
 )
 
 // misses describes each figure that misses its threshold.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/demo/artwork"
+	"weir/cmd/weir/internal/demo/artwork"
 	"weir/internal/base/backoff"
 	"weir/internal/protocol/api"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/cmd/weir/demo/artwork"
+	"weir/cmd/weir/internal/demo/artwork"
 	"weir/internal/protocol/api"
 )
 

@@ -282,7 +282,7 @@ func TestThePackageSatisfiesTheDoctor(t *testing.T) {
 		knob, "[never]")
 	m.finds(3, "Notes: 3.")
 	lines := func(file, pattern string) [][]string {
-		text, err := os.ReadFile("../../../deploy/package/systemd/" + file)
+		text, err := os.ReadFile("../../../../deploy/package/systemd/" + file)
 		if err != nil {
 			t.Fatal(err)
 		}

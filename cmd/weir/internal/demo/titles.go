@@ -1,7 +1,7 @@
 package demo
 
 import (
-	"weir/cmd/weir/demo/artwork"
+	"weir/cmd/weir/internal/demo/artwork"
 	"weir/internal/protocol/api"
 )
 
