@@ -19,8 +19,9 @@ import (
 )
 
 var (
-	ratings = flag.String("ratings", "", "for BenchmarkForYou, a file whose lines have a viewer, a title, a rating and Unix seconds, such as u.data of GroupLens's MovieLens 100K; default: generated viewers")
-	tieSeed = flag.Uint64("ties", 1, "the seed by which titles with the same time are ordered")
+	ratings  = flag.String("ratings", "", "for BenchmarkForYou, a file whose lines have a viewer, a title, a rating and Unix seconds, such as u.data of GroupLens's MovieLens 100K; default: generated viewers")
+	leastHit = flag.Float64("least", 27, "for how many percent of the viewers BenchmarkForYou must find the hidden title; the default is for MovieLens 100K")
+	tieSeed  = flag.Uint64("ties", 1, "the seed by which titles with the same time are ordered")
 )
 
 // readRatings returns each viewer's titles, the latest first. Those with the same time are shuffled, since the order of a
@@ -53,21 +54,20 @@ func readRatings(t testing.TB) (viewers [][]viewerapi.MemoryItem) {
 	return viewers
 }
 
-// generateViewers returns viewers of ten genres with 30 titles each. Four of five titles of a viewer are of their own
-// genre, and the titles of a genre differ in popularity.
+// generateViewers returns viewers of titles that lie on a ring. Four times of five, a viewer goes on with one of the next few
+// titles, and otherwise with any. So a row has to prefer the closest neighbours of the latest titles.
 func generateViewers() (viewers [][]viewerapi.MemoryItem) {
-	const genres, titles, history = 10, 30, 12
+	const titles, history, reach = 150, 16, 8
 	random := rand.New(rand.NewPCG(1, 0))
-	for viewer := range 400 {
+	for range 400 {
 		var items []viewerapi.MemoryItem
-		for len(items) < history {
-			genre := viewer % genres
+		for title := random.IntN(titles); len(items) < history; title += 1 + random.IntN(reach) {
 			if random.IntN(5) == 0 {
-				genre = random.IntN(genres)
+				title = random.IntN(titles)
 			}
-			name := fmt.Sprintf("g%d-%d", genre, min(random.IntN(titles), random.IntN(titles)))
+			name := fmt.Sprint("t", title%titles)
 			if !slices.ContainsFunc(items, func(item viewerapi.MemoryItem) bool { return item.Name == name }) {
-				items = append(items, viewerapi.MemoryItem{Kind: viewerapi.Video, Name: name, At: int64(history-len(items)) * 1000, Finished: true})
+				items = slices.Insert(items, 0, viewerapi.MemoryItem{Kind: viewerapi.Video, Name: name, At: int64(1+len(items)) * 1000, Finished: true})
 			}
 		}
 		viewers = append(viewers, items)
@@ -75,7 +75,7 @@ func generateViewers() (viewers [][]viewerapi.MemoryItem) {
 	return viewers
 }
 
-// A row that knew each viewer's genre would have the title for about three quarters of them.
+// The row has it for 61 %. With one weight for all neighbours that falls to 41 %, and with one for all of a history to 34 %.
 func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
 	forYou, popular := hitRates(t, generateViewers())
 	t.Logf("For you has the hidden title for %.1f %%, and the most watched for %.1f %%", forYou, popular)
@@ -84,7 +84,7 @@ func TestForYouHasTheTitleThatAViewerWatchesNext(t *testing.T) {
 	}
 }
 
-// BenchmarkForYou reports the hit rates on the data set that -ratings names.
+// BenchmarkForYou reports the hit rates on the data set that -ratings names, and fails below -least.
 func BenchmarkForYou(b *testing.B) {
 	viewers := generateViewers()
 	if *ratings != "" {
@@ -93,6 +93,9 @@ func BenchmarkForYou(b *testing.B) {
 	var forYou, popular float64
 	for b.Loop() {
 		forYou, popular = hitRates(b, viewers)
+	}
+	if forYou < *leastHit {
+		b.Errorf("For you has the hidden title for %.1f %%, want at least %v %% (-least)", forYou, *leastHit)
 	}
 	b.ReportMetric(forYou, "%hits")
 	b.ReportMetric(popular, "%hits-of-most-watched")
