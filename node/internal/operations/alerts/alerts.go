@@ -103,8 +103,12 @@ func (a *Announcer) Run(ctx context.Context) error {
 		a.beat(ctx, &running, cfg.Heartbeat)
 	}
 	running.Wait()
-	_ = a.saver.Save() // a delivery may have ended last; Warnings has the errors
-	_ = a.past.saver.Save()
+	if err := a.saver.Save(); err != nil { // a delivery may have ended last
+		a.o.Log.Warn("cannot save which problems were announced: the next start may repeat or lose alerts", "file", a.o.File, "error", err)
+	}
+	if err := a.past.saver.Save(); err != nil {
+		a.o.Log.Warn("cannot save the past problems: reports may lack the latest", "file", a.o.PastFile, "error", err)
+	}
 	return nil
 }
 

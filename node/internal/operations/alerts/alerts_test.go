@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ type service struct {
 	looks      int
 	origins    map[string]*Announcer
 	stops      map[string]func()
+	log        *slog.Logger // of those that start next; nil: none
 }
 
 func inService(t *testing.T, f func(*service), origins ...string) {
@@ -93,7 +95,7 @@ func (s *service) exchange() {
 // start runs an origin, or with a lookout an edge.
 func (s *service) start(name string, lookout *Lookout) *Announcer {
 	o := Options{Name: func() string { return name }, File: filepath.Join(s.dir, name), PastFile: filepath.Join(s.dir, name+".past"),
-		Log: slog.New(slog.DiscardHandler),
+		Log: cmp.Or(s.log, slog.New(slog.DiscardHandler)),
 		Config: func() (cfg config.Alerts) {
 			s.do(func() { cfg = s.cfg })
 			return cfg

@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -185,6 +186,25 @@ func TestAFileOfThePastThatCannotBeWrittenIsAWarningUntilItIs(t *testing.T) {
 			t.Errorf("it still warns of %v", all)
 		}
 	}, "a")
+}
+
+// Nobody reads the warnings of a node that has stopped.
+func TestAStopLogsWhatItCannotSave(t *testing.T) {
+	inService(t, func(s *service) {
+		var log strings.Builder
+		s.log = slog.New(slog.NewTextHandler(&log, nil))
+		s.start("a", nil)
+		for _, name := range []string{"a", "a.past"} {
+			if err := os.MkdirAll(filepath.Join(s.dir, name, "in the way"), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.lasts(5*time.Minute, silent("news"))
+		s.stop("a")
+		if n := strings.Count(log.String(), "cannot save"); n != 2 {
+			t.Errorf("the log names %d of 2 files:\n%s", n, &log)
+		}
+	})
 }
 
 // Each of 450 days has three problems, and one of them a flood. Origins that get them in another order keep the same.
