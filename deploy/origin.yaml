@@ -803,6 +803,10 @@ catalog:
   # if a source's times are wrong although they name a zone. The source is the name of
   # a partner's list, a host, a file, or a URL as weir shows it. (live)
   #guide_shifts: [{source: epg.example, shift: -1h}]
+  # The encoding of a source's lines that are not UTF-8. Set it if the status says that
+  # weir has guessed one, or if a source declares a wrong one. The source is named as
+  # in guide_shifts. (live)
+  #guide_encodings: [{source: epg.example, encoding: windows-1251}]
   # The languages that come first where the EPG has a text in several. Most apps show
   # only the first. The default is the order of the source. (live)
   #languages: [de, en]

@@ -240,7 +240,7 @@ func TestNoURLOfAProtectedTitleHasAClearSample(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.storeFolder("subtitled", ".m4s", "video.m3u8")
-			if _, err := s.SetSubtitles(ctx, "subtitled", "en", []byte("WEBVTT\n\n00:00.000 --> 00:03.000\nHello\n")); err != nil {
+			if _, err := s.SetSubtitles(ctx, "subtitled", "en", []byte("WEBVTT\n\n00:00.000 --> 00:03.000\nHello\n"), ""); err != nil {
 				t.Fatal(err)
 			}
 			replaced := s.storeFolder("sintel", ".mp4")

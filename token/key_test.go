@@ -104,6 +104,7 @@ func TestReadingsKeepTheGuards(t *testing.T) {
 	f(strings.Repeat("k", 31)+"\n", "secret of 31 bytes")
 	f("\uFEFF"+strings.Repeat("k", 31)+"\r\n", "secret of 31 bytes")
 	f("# a long comment makes it no longer\n"+strings.Repeat("k", 31), "secret of 31 bytes")
+	f(strings.Repeat("k\x00", 32), "as in UTF-16 without a byte order mark")
 	f(string(pub), "no secret")
 	f("\uFEFF"+string(pub), "no secret")
 	f(strings.ToLower(string(pub)), "no secret")

@@ -33,6 +33,9 @@ var comments = regexp.MustCompile(`(?m)^[ \t]*#.*\n|\n[ \t]*#.*$`)
 // as the file, so accepting any of them is safe. The prefixes raw: and base64: select one.
 func readSecret(file []byte) (readings [][]byte, err error) {
 	text := textfile.UTF8(file)
+	if letters := bytes.ReplaceAll(text, []byte{0}, nil); len(letters) > 0 && 2*len(letters) == len(text) && isText(letters) {
+		return nil, errors.New("half of the secret's bytes are zero, as in UTF-16 without a byte order mark: save it as UTF-8")
+	}
 	s := strings.TrimSpace(string(text))
 	if isText(text) {
 		s = strings.TrimSpace(comments.ReplaceAllString(s, ""))

@@ -15,6 +15,7 @@ import (
 
 	"weir/encoder/input"
 	"weir/internal/base/abridge"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/node/titles/iptv"
 )
@@ -27,6 +28,7 @@ type channelImportCmd struct {
 	consentFlags  `embed:""`
 	DryRun        bool `help:"Print what would change, and change nothing."`
 	trustFlags    `embed:""`
+	encodingFlag  `embed:""`
 	operatorFlags `embed:""`
 }
 
@@ -44,8 +46,12 @@ Examples:
 
 // Run implements the command.
 func (c *channelImportCmd) Run(ctx context.Context, e env) error {
+	if err := checkEncoding(c.Encoding); err != nil {
+		return err
+	}
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
-		return sendList(ctx, e, a, c.List, c.with(api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand, Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun}))
+		return sendList(ctx, e, a, c.List, "", c.with(api.ImportRequest{Groups: c.Group, Prefix: c.Prefix, OnDemand: c.OnDemand,
+			Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun, Encoding: c.Encoding}))
 	})
 }
 
@@ -62,14 +68,31 @@ func runImport(f *operatorFlags, e env, dry bool, request func(*api.Client) (api
 	return err
 }
 
-// sendList reads a list on this machine, and imports its entries.
-func sendList(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (api.Import, error) {
+// sendList reads a list on this machine, and imports its entries. known is the encoding of its source, as far as the
+// caller knows that.
+func sendList(ctx context.Context, e env, client *api.Client, list, known string, r api.ImportRequest) (api.Import, error) {
 	rules := input.Rules{Fenced: r.AllowPrivate == nil || !*r.AllowPrivate, Own: iptv.Host(list), Unverified: r.VerifyTLS != nil && !*r.VerifyTLS}
-	all, err := readList(ctx, e, list, rules)
+	parse, err := openList(ctx, e, list, rules)
 	if err != nil {
 		return api.Import{}, err
 	}
+	result, err := sendEntries(ctx, e, client, list, parse, *cmp.Or(r.Encoding, &known), r)
+	if result.Refusal != "" && result.Source != nil { // only the entries have told which source it is
+		return sendEntries(ctx, e, client, list, parse, result.Source.Encoding, r)
+	}
+	return result, err
+}
+
+func sendEntries(ctx context.Context, e env, client *api.Client, list string, parse listParser, encoding string, r api.ImportRequest) (api.Import, error) {
+	all, guess, err := parse(encoding)
+	if err != nil {
+		return api.Import{}, err
+	}
+	r.Guess = api.Guess(guess)
 	entries, skipped, err := iptv.Choose(all, r.Groups)
+	if err != nil && guess.Line > 0 {
+		err = fmt.Errorf("%w (%s, unless you give --encoding)", err, guess)
+	}
 	if err != nil {
 		return api.Import{}, fmt.Errorf("--group: %w. %s", err, groupsOf(iptv.Groups(all)))
 	}
@@ -97,17 +120,23 @@ const (
 	fetchWithin = 5 * time.Minute
 )
 
-// readList returns the entries of a file, a URL or standard input.
-func readList(ctx context.Context, e env, list string, rules input.Rules) (all []iptv.Entry, err error) {
+// A listParser returns the entries of a list, as [iptv.Parse] does for an encoding.
+type listParser func(encoding string) ([]iptv.Entry, textfile.Guess, error)
+
+// openList returns the parser of a file, a URL or standard input.
+func openList(ctx context.Context, e env, list string, rules input.Rules) (listParser, error) {
 	from := e.in
 	switch {
 	case strings.Contains(list, "://"):
-		ctx, cancel := context.WithTimeout(ctx, fetchWithin)
-		defer cancel()
-		if all, err = iptv.Fetch(ctx, list, maxList, rules); errors.Is(err, iptv.ErrNoURL) {
-			err = usageError{errors.New("the list is a file or an http or https URL")}
-		}
-		return all, err
+		return func(encoding string) ([]iptv.Entry, textfile.Guess, error) {
+			ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+			defer cancel()
+			all, guess, err := iptv.Fetch(ctx, list, encoding, maxList, rules)
+			if errors.Is(err, iptv.ErrNoURL) {
+				err = usageError{errors.New("the list is a file or an http or https URL")}
+			}
+			return all, guess, err
+		}, nil
 	case list != "-":
 		f, err := os.Open(list)
 		if err != nil && strings.Contains(list, "?") {
@@ -119,13 +148,16 @@ func readList(ctx context.Context, e env, list string, rules input.Rules) (all [
 		from = f
 	}
 	text, err := iptv.Read(from, maxList)
-	if err == nil {
-		all, err = iptv.Parse(text)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", list, err)
 	}
-	return all, nil
+	return func(encoding string) ([]iptv.Entry, textfile.Guess, error) {
+		all, guess, err := iptv.Parse(text, encoding)
+		if err != nil {
+			err = fmt.Errorf("%s: %w", list, err)
+		}
+		return all, guess, err
+	}, nil
 }
 
 // groupsOf lists the groups that have channels.

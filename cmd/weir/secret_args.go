@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -47,7 +48,7 @@ func withSecrets(e env, args []string) ([]string, error) {
 // change the secret, and JSON would replace its bytes.
 func secretText(input []byte) (string, error) {
 	text := textfile.UTF8(input)
-	if !utf8.Valid(text) {
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 { // UTF-16 without a byte order mark has zeros
 		return "", usageError{errors.New("standard input is not UTF-8: save the file as UTF-8")}
 	}
 	return string(text), nil

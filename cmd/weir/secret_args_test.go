@@ -24,6 +24,9 @@ func TestASecretInAnotherEncodingIsRefused(t *testing.T) {
 	if _, err := readNewPassword(env{in: strings.NewReader("gr\xfc\xdfe aus k\xf6ln\n")}); err == nil || !strings.Contains(err.Error(), "not UTF-8") {
 		t.Error(err)
 	}
+	if _, err := readNewPassword(env{in: strings.NewReader("s\x00e\x00c\x00r\x00e\x00t\x00\n\x00")}); err == nil || !strings.Contains(err.Error(), "not UTF-8") {
+		t.Error("UTF-16 without a byte order mark:", err)
+	}
 	if line, err := readSecretLine(env{in: strings.NewReader("\uFEFFgrüße\r\n")}); err != nil || line != "grüße" {
 		t.Errorf("%q, %v", line, err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 )
 
@@ -16,7 +18,7 @@ type sourceCmd struct {
 	Add     sourceAddCmd     `cmd:"" help:"Import a partner's list from a file, a URL or an Xtream login, and remember it under a name."`
 	List    sourceListCmd    `cmd:"" help:"List the sources."`
 	Show    sourceShowCmd    `cmd:"" help:"Show a source, and those of its channels that are gone, deleted or moved."`
-	Set     sourceSetCmd     `cmd:"" help:"Change a source's schedule, groups, limit of connections, use of its EPG, or what it may do."`
+	Set     sourceSetCmd     `cmd:"" help:"Change a source's schedule, groups, limit of connections, encoding, use of its EPG, or what it may do."`
 	Refresh sourceRefreshCmd `cmd:"" help:"Refresh a source now, or give it another file, URL or login."`
 	Accept  sourceAcceptCmd  `cmd:"" help:"Move channels to the groups that their list has for them, although that changes their packages."`
 	Decline sourceDeclineCmd `cmd:"" help:"Leave such channels in their groups and packages."`
@@ -30,13 +32,27 @@ type sourceArg struct {
 }
 
 type sourceFlags struct {
-	Group       []string       `sep:"none" placeholder:"GROUP" help:"Take new channels only from this group; * stands for any text. May be repeated."`
-	Every       *time.Duration `placeholder:"DURATION" help:"How often to refresh a URL or a login; 0s: never. A new source has 6h."`
-	Connections *int           `placeholder:"N" help:"How many connections the partner allows; 0: what its Xtream account says, or any number."`
-	EPG         *bool          `negatable:"" help:"Whether to use the EPG that the source names, as a new one does."`
-	UserAgent   *string        `placeholder:"TEXT" help:"Send this User-Agent for its list, streams, EPG and logos; '': the default."`
-	Header      []string       `sep:"none" placeholder:"'NAME: VALUE'" help:"Send this header too; 'NAME:' removes it. May be repeated."`
-	trustFlags  `embed:""`
+	Group        []string       `sep:"none" placeholder:"GROUP" help:"Take new channels only from this group; * stands for any text. May be repeated."`
+	Every        *time.Duration `placeholder:"DURATION" help:"How often to refresh a URL or a login; 0s: never. A new source has 6h."`
+	Connections  *int           `placeholder:"N" help:"How many connections the partner allows; 0: what its Xtream account says, or any number."`
+	EPG          *bool          `negatable:"" help:"Whether to use the EPG that the source names, as a new one does."`
+	UserAgent    *string        `placeholder:"TEXT" help:"Send this User-Agent for its list, streams, EPG and logos; '': the default."`
+	Header       []string       `sep:"none" placeholder:"'NAME: VALUE'" help:"Send this header too; 'NAME:' removes it. May be repeated."`
+	trustFlags   `embed:""`
+	encodingFlag `embed:""`
+}
+
+// encodingFlag says how to read a list.
+type encodingFlag struct {
+	Encoding *string `placeholder:"NAME" help:"The encoding of the list's lines that are not UTF-8, such as windows-1251. The source keeps it. With an empty name, weir guesses it."`
+}
+
+// checkEncoding refuses an unknown name in --encoding, which may be nil.
+func checkEncoding(name *string) error {
+	if _, err := textfile.EncodingName(*cmp.Or(name, new(""))); err != nil {
+		return usageError{fmt.Errorf("--encoding: %w", err)}
+	}
+	return nil
 }
 
 // headers returns the changes of a source's headers.
@@ -80,14 +96,15 @@ type sourceLoginFlags struct {
 }
 
 // send imports a list into a named source. The origin fetches a URL itself, which shows that it can refresh it.
-func (f *sourceLoginFlags) send(ctx context.Context, e env, client *api.Client, list string, r api.ImportRequest) (result api.Import, err error) {
+// known is the encoding that the source has.
+func (f *sourceLoginFlags) send(ctx context.Context, e env, client *api.Client, list, known string, r api.ImportRequest) (result api.Import, err error) {
 	r.Username, r.DryRun = f.Username, f.DryRun
 	isURL := strings.Contains(list, "://")
 	switch {
 	case !isURL && f.Username != "":
 		return result, usageError{errors.New("--username needs the server's URL, such as http://partner.example:8080")}
 	case !isURL:
-		return sendList(ctx, e, client, list, r)
+		return sendList(ctx, e, client, list, known, r)
 	case f.Username != "":
 		if r.Password, err = readNewPassword(e); err != nil {
 			return result, err
@@ -126,7 +143,7 @@ Examples:
 // Run implements the command.
 func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
 	headers, err := c.headers()
-	if err != nil {
+	if err = cmp.Or(err, checkEncoding(c.Encoding)); err != nil {
 		return err
 	}
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
@@ -137,8 +154,8 @@ func (c *sourceAddCmd) Run(ctx context.Context, e env) error {
 		if slices.ContainsFunc(all.Sources, func(s api.Source) bool { return s.Name == c.Name }) {
 			return api.Import{}, fmt.Errorf("there is a source %s already: weir source refresh %[1]s LIST gives it another list", c.Name)
 		}
-		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
-			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG, Headers: headers}))
+		return c.send(ctx, e, a, c.List, "", c.with(api.ImportRequest{Source: c.Name, Prefix: c.Prefix, BackupOf: c.BackupOf, OnDemand: c.OnDemand,
+			Groups: c.Group, Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG, Headers: headers, Encoding: c.Encoding}))
 	})
 }
 
@@ -147,22 +164,27 @@ type sourceRefreshCmd struct {
 	List             string `arg:"" optional:"" help:"The list's file, or the URL that the source has from now on."`
 	consentFlags     `embed:""`
 	trustFlags       `embed:""`
+	encodingFlag     `embed:""`
 	sourceLoginFlags `embed:""`
 }
 
 // Run implements the command.
 func (c *sourceRefreshCmd) Run(ctx context.Context, e env) error {
+	if err := checkEncoding(c.Encoding); err != nil {
+		return err
+	}
 	return runImport(&c.operatorFlags, e, c.DryRun, func(a *api.Client) (api.Import, error) {
 		if c.List == "" && c.Username == "" {
 			if err := c.storeTrust(ctx, a); err != nil {
 				return api.Import{}, err
 			}
-			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun})
+			return a.RefreshSource(ctx, c.Name, api.RefreshRequest{Force: c.Force, ByURL: c.ByURL, DryRun: c.DryRun, Encoding: c.Encoding})
 		}
-		if _, err := a.Source(ctx, c.Name); err != nil { // the import would make it
+		s, err := a.Source(ctx, c.Name)
+		if err != nil { // the import would make it
 			return api.Import{}, err
 		}
-		return c.send(ctx, e, a, c.List, c.with(api.ImportRequest{Source: c.Name, Force: c.Force, ByURL: c.ByURL}))
+		return c.send(ctx, e, a, c.List, s.Encoding, c.with(api.ImportRequest{Source: c.Name, Force: c.Force, ByURL: c.ByURL, Encoding: c.Encoding}))
 	})
 }
 
@@ -209,6 +231,9 @@ func (c *sourceListCmd) Run(ctx context.Context, e env) error {
 func problemOf(s api.Source) string {
 	if s.Problem == "" && s.Moves > 0 {
 		return "moves between packages wait: weir source show " + s.Name
+	}
+	if s.Problem == "" && s.Guess.Line > 0 {
+		return "its encoding is a guess: weir source show " + s.Name
 	}
 	return printable(s.Problem)
 }
@@ -286,6 +311,10 @@ func sourceTable(s api.Source) *table {
 	for _, name := range slices.Sorted(maps.Keys(s.Headers)) {
 		optional("header", name+": "+s.Headers[name])
 	}
+	optional("encoding", s.Encoding)
+	if s.Guess.Line > 0 {
+		optional("encoding", textfile.Guess(s.Guess).String())
+	}
 	optional("problem", s.Problem)
 	for _, d := range s.Skipped {
 		t.line("skipped", droppedText(d))
@@ -305,11 +334,11 @@ type sourceSetCmd struct {
 // Run implements the command.
 func (c *sourceSetCmd) Run(ctx context.Context, e env) error {
 	headers, err := c.headers()
-	if err != nil {
+	if err = cmp.Or(err, checkEncoding(c.Encoding)); err != nil {
 		return err
 	}
 	to := api.SourceSettings{Every: (*api.Seconds)(c.Every), Connections: c.Connections, EPG: c.EPG, Headers: headers,
-		AllowPrivate: c.AllowPrivate, FollowGroups: c.FollowGroups, VerifyTLS: c.VerifyTLS}
+		AllowPrivate: c.AllowPrivate, FollowGroups: c.FollowGroups, VerifyTLS: c.VerifyTLS, Encoding: c.Encoding}
 	switch {
 	case c.AllGroups && len(c.Group) > 0:
 		return usageError{errors.New("give --group or --all-groups")}

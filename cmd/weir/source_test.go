@@ -69,3 +69,25 @@ func TestAnAmbiguousListIsPreviewedAndTaken(t *testing.T) {
 	f("source refresh partner - --force", "Night", "Kids", 0, "night +Night .*kids +Kids ")
 	f("source refresh partner - --by-url", "Kids", "Night", 0, "night +Kids .*kids +Night ")
 }
+
+// A list in Windows-1257, which the detector does not know, is read as the operator says, also by a later import.
+func TestAListIsGivenAnEncodingByTheCommands(t *testing.T) {
+	a, _ := operate(t, func(c *config.Origin) { c.Encoder.FFmpeg = "/nonexistent" })
+	token := adminTokenFile(t)
+	f := func(command string, wantCode int, want string) {
+		t.Helper()
+		const list = "#EXTINF:-1,Télé\nhttp://127.0.0.1:1/1\n#EXTINF:-1 tvg-id=z,\xdeinios\nhttp://127.0.0.1:1/2\n"
+		code, out, errs := weir(t, list, strings.Fields(command+" --admin http://"+a.Admin+" --admin-token "+token)...)
+		if code != wantCode || !regexp.MustCompile("(?s)"+want).MatchString(out+errs) {
+			t.Errorf("%s: exit code %d; no %q in\n%s", command, code, want, out+errs)
+		}
+	}
+	f("source add partner -", 0, "Télé.*line 3 is not UTF-8, and weir assumes")
+	f("source show partner", 0, "encoding +line 3 is not UTF-8")
+	f("status --json", 1, `"code": "source_encoding_guessed",\s+"subject": "partner"`)
+	f("source set partner --encoding baltic", 2, `--encoding: "baltic" is not a known encoding`)
+	f("source set partner --encoding cp1257", 0, "encoding +windows-1257")
+	f("channel import -", 0, "Žinios.*1 updated, 1 unchanged")
+	f("source refresh partner -", 0, "2 unchanged")
+	f("source refresh partner - --encoding=", 1, `"Žinios", as read in windows-1257, would get other letters`)
+}

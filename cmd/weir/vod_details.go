@@ -55,8 +55,10 @@ func printSubtitles(e env, a api.Subtitles) error {
 
 type vodSubtitlesAddCmd struct {
 	Name string `arg:"" help:"The video's name."`
-	File string `arg:"" help:"A file of SRT, ASS, WebVTT or another text format, in any common encoding."`
+	File string `arg:"" help:"A file of SRT, ASS, WebVTT or another text format."`
 	As   string `placeholder:"ID" help:"The language and role, such as de, en.sdh or fr.forced.default, or the ID of the subtitles to replace (default: the end of the file's name)."`
+
+	Encoding string `placeholder:"NAME" help:"The encoding of its lines that are not UTF-8, such as windows-1250 (default: weir guesses it)."`
 
 	operatorFlags `embed:""`
 }
@@ -67,7 +69,8 @@ func (vodSubtitlesAddCmd) Help() string {
 
 Examples:
   weir vod subtitles add sintel Sintel.de.srt
-  weir vod subtitles add sintel signs.ass --as en.forced`
+  weir vod subtitles add sintel signs.ass --as en.forced
+  weir vod subtitles add sintel Sintel.hr.srt --encoding windows-1250`
 }
 
 // Run implements the command.
@@ -78,11 +81,16 @@ func (c *vodSubtitlesAddCmd) Run(ctx context.Context, e env) error {
 			return usageError{fmt.Errorf("the name of %s does not end in a language: give one, as in --as de", c.File)}
 		}
 	}
+	if err := checkEncoding(&c.Encoding); err != nil {
+		return err
+	}
 	file, err := readSmallFile(c.File)
 	if err != nil {
 		return err
 	}
-	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Subtitles, error) { return a.SetSubtitles(ctx, c.Name, c.As, file) }, printSubtitles)
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Subtitles, error) {
+		return a.SetSubtitles(ctx, c.Name, c.As, file, c.Encoding)
+	}, printSubtitles)
 }
 
 // labelOfFile returns the end of a file's name from its language on, or "".
@@ -156,7 +164,7 @@ type vodSubtitlesRemoveCmd struct {
 
 // Run implements the command.
 func (c *vodSubtitlesRemoveCmd) Run(ctx context.Context, e env) error {
-	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Subtitles, error) { return a.SetSubtitles(ctx, c.Name, c.ID, nil) }, printSubtitles)
+	return askOrigin(&c.operatorFlags, e, func(a *api.Client) (api.Subtitles, error) { return a.SetSubtitles(ctx, c.Name, c.ID, nil, "") }, printSubtitles)
 }
 
 type vodPosterCmd struct {

@@ -44,7 +44,8 @@ func MayPoint(resp *http.Response, head []byte) bool {
 // Servers returns the inputs that a pointer file at base names. They have the rules and the options of in, but its
 // secrets only on its own server.
 func (in *Input) Servers(file []byte, base *url.URL) (servers []Input, err error) {
-	urls, err := urlsIn(string(textfile.Decode(file, textfile.Options{})))
+	file, _ = textfile.Decode(file, textfile.Western) // nobody sees its titles
+	urls, err := urlsIn(string(file))
 	if err != nil {
 		return nil, err
 	}

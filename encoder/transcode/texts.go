@@ -14,7 +14,7 @@ import (
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/subtitle"
 	"weir/encoder/internal/teletext"
-	"weir/internal/format/language"
+	"weir/internal/format/textfile"
 	"weir/internal/format/timedtext"
 )
 
@@ -38,6 +38,7 @@ type textFile struct {
 	cues       int
 	unreadable int  // cues
 	isCut      bool // the stream is too large to be read whole
+	guess      textfile.Guess
 }
 
 // subtitles makes a piece that has only subtitles. If FFmpeg refuses them, it tries each stream alone, and leaves out
@@ -146,8 +147,8 @@ func (x *texts) readCues(stream int, l Label, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	read, _ := timedtext.Parse(file, language.Label(l).Tag(), 0) // finish reports a stream without cues
-	t.unreadable = read.Unreadable
+	read, _ := timedtext.Parse(file, "", 0) // finish reports a stream without cues
+	t.unreadable, t.guess = read.Unreadable, read.Guess
 	for _, c := range read.Cues {
 		t.add(c)
 	}
@@ -204,6 +205,9 @@ func (x *texts) finish(r *result) error {
 			}
 			if t.unreadable > 0 {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("subtitles (%s): %s", t.note(), timedtext.Loss{Unreadable: t.unreadable}))
+			}
+			if t.guess.Line > 0 {
+				r.Warnings = append(r.Warnings, fmt.Sprintf("subtitles (%s): %s", t.note(), t.guess))
 			}
 			if t.isCut {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("subtitles (%s) end early: they have more than %d MiB", t.note(), timedtext.MaxBytes>>20))

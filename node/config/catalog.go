@@ -11,6 +11,7 @@ import (
 	_ "time/tzdata" // containers have no zones
 
 	"weir/internal/base/localtime"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/protocol/lineup"
 	"weir/origin/catalog"
@@ -18,17 +19,18 @@ import (
 
 // Catalog is what apps receive about channels and videos.
 type Catalog struct {
-	Serve       bool          `yaml:"serve"`
-	Guide       []string      `yaml:"guide" kind:"guide" words:"true" live:"true"`
-	GuideEvery  time.Duration `yaml:"guide_every" min:"1m" max:"7d" live:"true"`
-	GuideLimit  Size          `yaml:"guide_limit" min:"1MiB" max:"64GiB" live:"true"`
-	GuideShifts []GuideShift  `yaml:"guide_shifts" live:"true"`
-	Languages   []string      `yaml:"languages" kind:"name" words:"true" live:"true"`
-	TimeZone    string        `yaml:"time_zone" kind:"text" live:"true"`
-	MaxAge      time.Duration `yaml:"max_age" min:"1s" max:"24h" live:"true"`
-	URL         string        `yaml:"url" kind:"url" live:"true"`
-	FetchImages bool          `yaml:"fetch_images" live:"true"`
-	Films       []FilmListing `yaml:"films" live:"true"`
+	Serve          bool            `yaml:"serve"`
+	Guide          []string        `yaml:"guide" kind:"guide" words:"true" live:"true"`
+	GuideEvery     time.Duration   `yaml:"guide_every" min:"1m" max:"7d" live:"true"`
+	GuideLimit     Size            `yaml:"guide_limit" min:"1MiB" max:"64GiB" live:"true"`
+	GuideShifts    []GuideShift    `yaml:"guide_shifts" live:"true"`
+	GuideEncodings []GuideEncoding `yaml:"guide_encodings" live:"true"`
+	Languages      []string        `yaml:"languages" kind:"name" words:"true" live:"true"`
+	TimeZone       string          `yaml:"time_zone" kind:"text" live:"true"`
+	MaxAge         time.Duration   `yaml:"max_age" min:"1s" max:"24h" live:"true"`
+	URL            string          `yaml:"url" kind:"url" live:"true"`
+	FetchImages    bool            `yaml:"fetch_images" live:"true"`
+	Films          []FilmListing   `yaml:"films" live:"true"`
 }
 
 // A GuideShift makes all programmes of a source of the EPG later.
@@ -42,6 +44,21 @@ func (c *Catalog) Shifts() map[string]time.Duration {
 	all := map[string]time.Duration{}
 	for _, x := range c.GuideShifts {
 		all[x.Source] = x.Shift
+	}
+	return all
+}
+
+// A GuideEncoding is the encoding of a source of the EPG, for its lines that are not UTF-8.
+type GuideEncoding struct {
+	Source   string `yaml:"source" kind:"text"`
+	Encoding string `yaml:"encoding" kind:"text"`
+}
+
+// Encodings returns the standard names of the encodings by what they name.
+func (c *Catalog) Encodings() map[string]string {
+	all := map[string]string{}
+	for _, x := range c.GuideEncodings {
+		all[x.Source], _ = textfile.EncodingName(x.Encoding) // checked
 	}
 	return all
 }
@@ -207,6 +224,7 @@ func (c *Origin) checkCatalog(s *source) {
 		s.badf("catalog.guide", "allowed are up to %d files and URLs, and each of them once", catalog.MaxGuides)
 	}
 	c.Catalog.checkShifts(s)
+	c.Catalog.checkEncodings(s)
 	for _, code := range c.Catalog.Languages {
 		if !languageCode.MatchString(code) {
 			s.badf("catalog.languages", "%q is not the code of a language: allowed are codes as de, eng and pt-BR", code)
@@ -248,16 +266,38 @@ func (c *Origin) checkCatalog(s *source) {
 }
 
 func (c *Catalog) checkShifts(s *source) {
+	var names []string
 	for i, x := range c.GuideShifts {
-		key := item("catalog.guide_shifts", i)
-		first := slices.IndexFunc(c.GuideShifts, func(other GuideShift) bool { return other.Source == x.Source })
-		switch shown, _, _ := catalog.ParseGuide(x.Source); {
-		case x.Source == "" || x.Shift%time.Second != 0:
-			s.badf(key, "needs a source and a shift in whole seconds, as in {source: epg.example, shift: -1h}")
-		case shown != x.Source:
-			s.badf(key, "the URL may have a secret: give its host, or write it as %s", shown)
-		case first < i:
-			s.badf(key, "%s is given twice, first as guide_shifts[%d]", x.Source, first)
+		names = append(names, x.Source)
+		if x.Source == "" || x.Shift%time.Second != 0 {
+			s.badf(item(shiftsKey, i), "needs a source and a shift in whole seconds, as in {source: epg.example, shift: -1h}")
+		}
+	}
+	s.checkGuideNames(shiftsKey, names)
+}
+
+func (c *Catalog) checkEncodings(s *source) {
+	var names []string
+	for i, x := range c.GuideEncodings {
+		names = append(names, x.Source)
+		if x.Source == "" || x.Encoding == "" {
+			s.badf(item(encodingsKey, i), "needs a source and an encoding, as in {source: epg.example, encoding: windows-1251}")
+		} else if _, err := textfile.EncodingName(x.Encoding); err != nil {
+			s.badf(item(encodingsKey, i)+".encoding", "%v", err)
+		}
+	}
+	s.checkGuideNames(encodingsKey, names)
+}
+
+// checkGuideNames checks the names by which the items of a key mean sources of the EPG.
+func (s *source) checkGuideNames(key string, names []string) {
+	for i, name := range names {
+		switch shown, _, _ := catalog.ParseGuide(name); {
+		case name == "": // the caller has refused it
+		case shown != name:
+			s.badf(item(key, i), "the URL may have a secret: give its host, or write it as %s", shown)
+		case slices.Index(names, name) < i:
+			s.badf(item(key, i), "%s is given twice, first as %s", name, item(strings.TrimPrefix(key, "catalog."), slices.Index(names, name)))
 		}
 	}
 }

@@ -24,7 +24,6 @@ var editors = map[string]func(string) string{
 		return utf16File("\uFEFF"+strings.ReplaceAll(s, "\n", "\r\n"), binary.LittleEndian)
 	},
 	"big-endian": func(s string) string { return utf16File("\uFEFF"+s, binary.BigEndian) },
-	"iconv":      func(s string) string { return utf16File(s, binary.LittleEndian) },
 	"blanks":     func(s string) string { return "\n \n" + strings.ReplaceAll(s, "\n", " \t\n") + "\n\n" },
 }
 

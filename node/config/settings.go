@@ -33,6 +33,7 @@ const (
 	HeartbeatKey = "alerts.heartbeat"
 	guideKey     = "catalog.guide"
 	shiftsKey    = "catalog.guide_shifts"
+	encodingsKey = "catalog.guide_encodings"
 	storeMaxKey  = "store.max"
 	defaultsKey  = "channels.defaults"
 )
@@ -107,6 +108,7 @@ func settingGroups() []settingGroup {
 			{"catalog.guide_every", origin, "Refresh every", "How often the sources are read.", ""},
 			{"catalog.guide_limit", origin, "Largest source", "A source may have this size, unpacked.", ""},
 			{shiftsKey, origin, "Time shifts", "Makes all programmes of a source later, or with -1h earlier. The source is a partner list's name, a host, or as the EPG's tab Sources shows it.", ""},
+			{encodingsKey, origin, "Text encodings", "The encoding of a source's lines that are not UTF-8, such as windows-1251. Without one, weir guesses it. The source is named as for a time shift.", ""},
 			{"catalog.languages", origin, "Languages", "Which language to prefer where a source has several, such as de.", ""},
 			{"catalog.time_zone", origin, "EPG's time zone", "It applies to times that name no zone.", ""},
 		}},

@@ -91,6 +91,19 @@ func TestPastedSettingsAreUnderstood(t *testing.T) {
 	f(guideKey, "http://a.example/?ids=1,2|User-Agent=My App, http://b.example", `["http://a.example/?ids=1,2|User-Agent=My App" "http://b.example"]`)
 }
 
+func TestAnEncodingOfTheEPGHasAKnownNameAndASource(t *testing.T) {
+	for typed, want := range map[string]string{
+		"{source: partner, encoding: CP1251}":                    "encoding:CP1251",
+		"{source: partner, encoding: russian}":                   `"russian" is not a known encoding`,
+		"{source: partner}":                                      "needs a source and an encoding",
+		"{source: 'http://h/x?password=hunter2', encoding: gbk}": "may have a secret",
+	} {
+		if got, err := ParseSetting(encodingsKey, typed, nil); !strings.Contains(fmt.Sprint(got, err), want) {
+			t.Errorf("%s: %v, %v, want %s", typed, got, err, want)
+		}
+	}
+}
+
 // Settings are shown as they are, so a shift must not name its source by a URL with a password.
 func TestAShiftNamesOneSourceWithoutItsSecret(t *testing.T) {
 	f := func(typed, want string) {

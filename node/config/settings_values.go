@@ -121,6 +121,9 @@ func ParseSetting(key string, typed, former any) (any, error) {
 	if shifts, ok := v.Interface().([]GuideShift); ok {
 		(&Catalog{GuideShifts: shifts}).checkShifts(s)
 	}
+	if encodings, ok := v.Interface().([]GuideEncoding); ok {
+		(&Catalog{GuideEncodings: encodings}).checkEncodings(s)
+	}
 	if all, ok := v.Interface().([]CDNProvider); ok {
 		if len(s.bad) > 0 {
 			return nil, cdnProblem(s.bad[0], all)

@@ -97,6 +97,8 @@ type Contents struct {
 	GuideOwners map[string]GuideOwners
 	// GuideShifts makes the programmes of sources later. A key is a source without its secrets, a list's name or a host.
 	GuideShifts map[string]time.Duration
+	// GuideEncodings has the encodings of sources, by the same keys.
+	GuideEncodings map[string]string
 	// RefusesImage reports whether the origin will not serve an image, so that viewers receive its URL. nil: it serves all.
 	RefusesImage func(ImageRef) bool
 	// PastInputs returns the titles that a title has had as inputs, each with the time by which that was over. It may be nil.
@@ -450,6 +452,7 @@ func (c *Catalog) Warnings() (all problem.List) {
 	if w := c.warning.Load(); w != nil && *w != "" && all == nil {
 		all = append(all, problem.New(problem.EPGIDsUnknown, "", *w))
 	}
+	all = append(all, guessWarnings(c.Guides())...)
 	if v := c.latest.Load(); v != nil {
 		all = append(all, v.roles.warnings()...)
 	}

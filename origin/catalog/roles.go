@@ -1,13 +1,14 @@
 package catalog
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"net/url"
 	"reflect"
 	"slices"
 
 	"weir/internal/base/problem"
+	"weir/internal/format/textfile"
 	"weir/origin/catalog/internal/guide"
 )
 
@@ -28,7 +29,8 @@ func (c *Contents) guides() []string {
 // guideRoles has what some [Contents] say of each source of the EPG. It never changes.
 type guideRoles struct {
 	bySource map[string]guide.Role
-	unused   []string // the keys of [Contents.GuideShifts] that name no source
+
+	unusedShifts, unusedEncodings []string // the keys of [Contents.GuideShifts] and GuideEncodings that name no source
 }
 
 // rolesFor returns the roles of the next view: the same pointer while they stay. v may be nil.
@@ -44,7 +46,7 @@ func (v *view) rolesFor(next *Contents) *guideRoles {
 }
 
 func newGuideRoles(c *Contents) *guideRoles {
-	all, unused := map[string]guide.Role{}, maps.Clone(c.GuideShifts)
+	all, shifts, encodings := map[string]guide.Role{}, maps.Clone(c.GuideShifts), maps.Clone(c.GuideEncodings)
 	for _, source := range c.guides() {
 		owners := c.GuideOwners[source]
 		role := guide.Role{Lists: owners.Lists, Foreign: len(owners.Lists) > 0 && !owners.Operator}
@@ -52,18 +54,34 @@ func newGuideRoles(c *Contents) *guideRoles {
 		for _, name := range slices.Concat([]string{address.Hostname(), address.Host}, owners.Lists, []string{guide.Shown(source)}) {
 			if shift, ok := c.GuideShifts[name]; ok { // a later name is more exact
 				role.Shift = shift
-				delete(unused, name)
 			}
+			role.Encoding = cmp.Or(c.GuideEncodings[name], role.Encoding)
+			delete(shifts, name)
+			delete(encodings, name)
 		}
 		all[source] = role
 	}
-	return &guideRoles{all, slices.Sorted(maps.Keys(unused))}
+	return &guideRoles{all, slices.Sorted(maps.Keys(shifts)), slices.Sorted(maps.Keys(encodings))}
 }
 
 func (r *guideRoles) warnings() (all problem.List) {
-	for _, name := range r.unused {
-		text := fmt.Sprintf("catalog.guide_shifts: %s is no source of the EPG, no host of one, and no partner's list that has one", name)
-		all = append(all, problem.New(problem.EPGShiftUnused, name, text))
+	const unused = "%s: %s is no source of the EPG, no host of one, and no partner's list that has one"
+	for _, name := range r.unusedShifts {
+		all = append(all, problem.Newf(problem.EPGShiftUnused, name, unused, "catalog.guide_shifts", name))
+	}
+	for _, name := range r.unusedEncodings {
+		all = append(all, problem.Newf(problem.EPGEncodingUnused, name, unused, "catalog.guide_encodings", name))
+	}
+	return all
+}
+
+// guessWarnings returns a warning for each source whose encoding is a guess.
+func guessWarnings(sources []GuideStatus) (all problem.List) {
+	for _, s := range sources {
+		if s.Guess.Line > 0 {
+			all = append(all, problem.Newf(problem.EPGEncodingGuessed, s.Source,
+				"catalog.guide %s: %s: check the titles, and confirm or correct that in catalog.guide_encodings", s.Source, textfile.Guess(s.Guess)))
+		}
 	}
 	return all
 }

@@ -95,6 +95,18 @@ func TestASourceIsShifted(t *testing.T) {
 	}
 }
 
+// An encoding reaches its source, and both a guess and an item that names nothing are reported.
+func TestASourceIsGivenAnEncoding(t *testing.T) {
+	const source = "http://epg.example/xmltv.php?password=secret"
+	roles := newGuideRoles(&Contents{Guide: source, GuideEncodings: map[string]string{"epg.example": "gbk", "other": "big5"}})
+	same(t, roles.bySource[source].Encoding, "gbk")
+	all := append(roles.warnings(), guessWarnings([]GuideStatus{{Source: "a"}, {Source: "b", Guess: api.Guess{Encoding: "gbk", Line: 7}}})...)
+	same(t, len(all), 2)
+	same(t, string(all[0].Code)+" "+all[0].Subject, "epg_encoding_unused other")
+	same(t, all[1].Text, "catalog.guide b: line 7 is not UTF-8, and weir assumes gbk for all such lines: "+
+		"check the titles, and confirm or correct that in catalog.guide_encodings")
+}
+
 // Plex lists a partner's channel that has no EPG. Nobody else sees a programme there, or can record one.
 func TestAPartnersChannelWithoutAnEPGHasPlaceholders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/blob"
 	"weir/origin/film/internal/hlsfolder"
@@ -96,7 +97,7 @@ func (s *Sidecars) applyTo(d *draft) error {
 	}
 	var broken []string
 	for _, f := range s.Subtitles {
-		notes, err := d.AddSidecar(f.Label, f.Text)
+		notes, err := d.AddSidecar(f.Label, f.Text, was)
 		if isBroken(f.Name, err) {
 			broken = append(broken, f.Label)
 		} else if notes != nil {
@@ -129,10 +130,13 @@ func (l *Library) Subtitles(ctx context.Context, name string) ([]api.SubtitleTra
 }
 
 // SetSubtitles adds subtitles to a video, in place of those with that ID. An ID that the video does not have is read as
-// [SubtitleFile.Label]. It returns all subtitles of the video.
-func (l *Library) SetSubtitles(ctx context.Context, name, id string, text []byte) ([]api.SubtitleTrack, error) {
+// [SubtitleFile.Label]. The text's encoding may be "". It returns all subtitles of the video.
+func (l *Library) SetSubtitles(ctx context.Context, name, id string, text []byte, encoding string) ([]api.SubtitleTrack, error) {
+	if _, err := textfile.EncodingName(encoding); err != nil {
+		return nil, api.Invalid("encoding", "%v", err)
+	}
 	return l.amendSubtitles(ctx, name, func(d *draft) error {
-		if err := d.Set(id, text); err != nil {
+		if err := d.Set(id, text, encoding); err != nil {
 			return response.Errorf(http.StatusUnprocessableEntity, "bad_file", "video %s: the subtitles are refused: %w", name, err)
 		}
 		return nil

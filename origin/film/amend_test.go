@@ -74,10 +74,10 @@ func TestSubtitlesChangeWhileTheMediaStay(t *testing.T) {
 			}
 			return nil
 		})
-		s.must(s.SetSubtitles(ctx, "film", "ger", srt("Gr\xfc\xdfe")))
-		s.must(s.SetSubtitles(ctx, "film", "de.forced", srt("Schild")))
+		s.must(s.SetSubtitles(ctx, "film", "ger", srt("Gr\xfc\xdfe"), ""))
+		s.must(s.SetSubtitles(ctx, "film", "de.forced", srt("Schild"), ""))
 		s.offers(filmDir, "English: Own; Deutsch: Grüße; Deutsch (forced): Schild")
-		s.must(s.SetSubtitles(ctx, "film", "en", srt("Better")))
+		s.must(s.SetSubtitles(ctx, "film", "en", srt("Better"), ""))
 		s.must(s.RemoveSubtitles(ctx, "film", "de"))
 		elapse(erasedAfter)
 		now, _ := other.Get("film")
@@ -90,7 +90,7 @@ func TestSubtitlesChangeWhileTheMediaStay(t *testing.T) {
 		}
 
 		for id, file := range map[string][]byte{"fr": []byte("<html>"), "klingon": srt("Qapla")} {
-			if _, err := s.SetSubtitles(ctx, "film", id, file); web.ReasonOf(err) != "bad_file" {
+			if _, err := s.SetSubtitles(ctx, "film", id, file, ""); web.ReasonOf(err) != "bad_file" {
 				t.Errorf("%s: %v", id, err)
 			}
 		}
@@ -143,7 +143,7 @@ func TestSidecarsFollowTheLibraryAndTheOperatorWins(t *testing.T) {
 		}
 		s.offers(filmDir, "English: Own; English 2: Beside; Deutsch: Eins")
 
-		s.must(s.SetSubtitles(ctx, "film", "de", srt("Meins")))
+		s.must(s.SetSubtitles(ctx, "film", "de", srt("Meins"), ""))
 		s.must(s.RemoveSubtitles(ctx, "film", "en.2"))
 		s.must(nil, s.SetPoster(ctx, "film", false, picture(40, 40)))
 		_, _, err = s.AddWith(ctx, "film", s.Generation("film"), subtitled(2), beside, nil)
@@ -167,7 +167,7 @@ func TestAPairCopiesOnlyWhatWasAdded(t *testing.T) {
 		c.a.add("film", subtitled(1))
 		c.settle()
 		before := c.wayA.files.Load()
-		c.b.must(c.b.SetSubtitles(t.Context(), "film", "de", srt("Eins")))
+		c.b.must(c.b.SetSubtitles(t.Context(), "film", "de", srt("Eins"), ""))
 		c.settle()
 		c.split.Store(true)
 		elapse(erasedAfter)
@@ -184,7 +184,7 @@ func TestAHeldSupplementKeepsItsMedia(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, Options{Store: blob.NewMemory(), Exclusive: true})
 		s.add("film", subtitled(1))
-		s.must(s.SetSubtitles(t.Context(), "film", "de", srt("Eins")))
+		s.must(s.SetSubtitles(t.Context(), "film", "de", srt("Eins"), ""))
 		old, _ := s.Get("film")
 		release := s.Hold("film", old.Edition())
 		s.add("film", subtitled(2))
@@ -203,14 +203,14 @@ func TestAVideoPlaysWhoseSupplementIsLost(t *testing.T) {
 		o := Options{Store: blob.NewMemory(), Exclusive: true}
 		s := newSite(t, o)
 		s.add("film", subtitled(1))
-		s.must(s.SetSubtitles(t.Context(), "film", "de", srt("Eins")))
+		s.must(s.SetSubtitles(t.Context(), "film", "de", srt("Eins"), ""))
 		info, _ := s.Get("film")
 		s.must(nil, s.main.erase(t.Context(), versionID{"film", info.Supplement}))
 		s.stop()
 		s = newSite(t, o)
 		s.offers(filmDir, "English: Own")
 		s.warns("damaged or missing")
-		s.must(s.SetSubtitles(t.Context(), "film", "fr", srt("Un")))
+		s.must(s.SetSubtitles(t.Context(), "film", "fr", srt("Un"), ""))
 		s.offers(filmDir, "English: Own; Français: Un")
 		s.warns("")
 	})
@@ -223,7 +223,7 @@ func TestWhatWasAddedOutlastsAnEarlierRelease(t *testing.T) {
 		store, ctx := blob.NewMemory(), t.Context()
 		s := newSite(t, Options{Store: store, Exclusive: true})
 		s.add("film", subtitled(1))
-		s.must(s.SetSubtitles(ctx, "film", "de", srt("Eins")))
+		s.must(s.SetSubtitles(ctx, "film", "de", srt("Eins"), ""))
 		_, full := s.listing.get("film")
 		if len(full.Supplement) == len(full.Version) {
 			t.Errorf("an earlier release erases %s", full.Supplement)
@@ -267,9 +267,9 @@ func TestAVideoCanBeAddedAgainWhoseSupplementWasLostBeforeItWasCopied(t *testing
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := newCouple(t), t.Context()
 		c.a.add("film", subtitled(1))
-		c.a.must(c.a.SetSubtitles(ctx, "film", "de", srt("Eins")))
+		c.a.must(c.a.SetSubtitles(ctx, "film", "de", srt("Eins"), ""))
 		c.settle()
-		c.a.must(c.a.SetSubtitles(ctx, "film", "fr", srt("Un")))
+		c.a.must(c.a.SetSubtitles(ctx, "film", "fr", srt("Un"), ""))
 		info, _ := c.a.Get("film")
 		c.a.must(nil, c.a.main.erase(ctx, versionID{"film", info.Supplement}))
 		c.settle()
@@ -284,8 +284,38 @@ func TestANumberKeepsSubtitlesOfOneLanguageApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, Options{Store: blob.NewMemory(), Exclusive: true})
 		s.add("film", subtitled(1))
-		s.must(s.SetSubtitles(t.Context(), "film", "eng.2", srt("Two")))
-		s.must(s.SetSubtitles(t.Context(), "film", "en.2", srt("Second")))
+		s.must(s.SetSubtitles(t.Context(), "film", "eng.2", srt("Two"), ""))
+		s.must(s.SetSubtitles(t.Context(), "film", "en.2", srt("Second"), ""))
 		s.offers(filmDir, "English: Own; English 2: Second")
+	})
+}
+
+// Lithuanian subtitles in Windows-1257, which the detector does not know, are reported, and keep the letters that they have.
+func TestAGuessOfTheEncodingIsReportedAndChangesNoSubtitles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx, file := newSite(t, Options{Store: blob.NewMemory()}), t.Context(), srt("\xdeinios")
+		s.add("film", subtitled(1))
+		beside := func(text []byte) string {
+			notes, err := s.SetSidecars(ctx, "film", Sidecars{Subtitles: []SubtitleFile{{Name: "film.lt.srt", Label: "lt", Text: text}}})
+			s.must(nil, err)
+			return strings.Join(notes, "")
+		}
+		beside(srt("Žinios")) // as release 1.2 has read it
+		if notes := beside(file); !strings.Contains(notes, "keeps its subtitles that were read as windows-1257") {
+			t.Error(notes)
+		}
+		s.offers(filmDir, "English: Own; Lietuvių: Žinios")
+
+		all, err := s.SetSubtitles(ctx, "film", "lt", file, "")
+		if err != nil || !strings.Contains(strings.Join(all[1].Notes, ""), "line 3 is not UTF-8, and weir assumes") {
+			t.Error(all, err)
+		}
+		if _, err := s.SetSubtitles(ctx, "film", "lt", file, "baltic"); err == nil || !strings.HasPrefix(err.Error(), "encoding") {
+			t.Error(err)
+		}
+		if all, err = s.SetSubtitles(ctx, "film", "lt", file, "cp1257"); err != nil || all[1].Notes != nil {
+			t.Error(all, err)
+		}
+		s.offers(filmDir, "English: Own; Lietuvių: Žinios")
 	})
 }

@@ -28,7 +28,7 @@ func ParseOmission(note string) (Omission, bool) {
 	return Omission{file, why}, ok
 }
 
-// A Remark says what the operator should know of subtitles that a video has taken, such as how many cues are lost.
+// A Remark says what the operator should know of a sidecar that a video has taken, such as how many cues are lost.
 type Remark struct {
 	File string // its path
 	Text string

@@ -25,7 +25,7 @@ func TestSubtitlesAreOnTimeAndCanBeShifted(t *testing.T) {
 		if said := strings.Join(notes, "\n"); err != nil || !strings.Contains(said, "starts at 10:00:00") || !strings.Contains(said, "1 before the start of the video, 1 after the end of the video, 1 unreadable") {
 			t.Fatalf("%q, %v", notes, err)
 		}
-		s.must(s.SetSubtitles(ctx, "film", "fr", late))
+		s.must(s.SetSubtitles(ctx, "film", "fr", late, ""))
 		starts := func(want string) {
 			t.Helper()
 			var got []string
@@ -59,7 +59,7 @@ func TestSubtitlesAreOnTimeAndCanBeShifted(t *testing.T) {
 
 		// Other files have their own times.
 		fromZero := []byte("00:00:01,000 --> 00:00:02,000\nOne\n\n05:00:00,000 --> 05:00:01,000\nFar\n")
-		s.must(s.SetSubtitles(ctx, "film", "fr", late))
+		s.must(s.SetSubtitles(ctx, "film", "fr", late, ""))
 		_, _, err = s.AddWith(ctx, "film", s.Generation("film"), subtitled(2), Sidecars{Subtitles: []SubtitleFile{{"a.de.srt", "de", fromZero}}}, nil)
 		s.must(nil, err)
 		starts("English 1.000; Deutsch 1.000; Français 1.000")

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
@@ -48,9 +49,10 @@ func digest(text string) string {
 // sidecars are those of a video, read and ready for the library.
 type sidecars struct {
 	film.Sidecars
-	Notes []string // what is left out
+	Notes []string // what is left out or guessed
 
 	unread, brokenNFO bool
+	guesses           []textfile.Guess // about the encodings of the .nfo files
 }
 
 // loadSidecars reads the sidecars of a video. read returns the bytes of the nth.
@@ -74,10 +76,10 @@ func loadSidecars(byPath api.Details, all []tree.Sidecar, read func(n int) ([]by
 			s.SeriesBackdrop = data
 		case x.Kind == api.SidecarNFO:
 			own, err = tree.ParseNFO(data)
-			s.brokenNFO = s.brokenNFO || err != nil
+			s.noteNFO(name, own, err)
 		case x.Kind == api.SidecarSeriesNFO:
 			series, err = tree.ParseNFO(data)
-			s.brokenNFO = s.brokenNFO || err != nil
+			s.noteNFO(name, series, err)
 		default:
 			err = fmt.Errorf("there is no kind %.40q", x.Kind)
 		}
@@ -87,6 +89,15 @@ func loadSidecars(byPath api.Details, all []tree.Sidecar, read func(n int) ([]by
 	}
 	s.Details = tree.Describe(byPath, own, series)
 	return s
+}
+
+// noteNFO takes the result of reading an .nfo file.
+func (s *sidecars) noteNFO(name string, n tree.NFO, err error) {
+	s.brokenNFO = s.brokenNFO || err != nil
+	if n.Guess.Line > 0 {
+		s.guesses = append(s.guesses, n.Guess)
+		s.Notes = append(s.Notes, film.Remark{File: name, Text: n.Guess.String() + ": if letters are wrong, save the file as UTF-8"}.Note())
+	}
 }
 
 // SetSidecars gives sidecars to the job that a source with their fingerprint has, or else to the title that it made.
@@ -124,10 +135,15 @@ func (q *Queue) SetSidecars(ctx context.Context, name string, req api.Sidecars) 
 	return slices.Concat(s.Notes, notes), err
 }
 
-// over returns the sidecars for a title that is there. A broken .nfo file does not cost it what that said before.
+// over returns the sidecars for a title that is there. A broken .nfo file does not cost it what that said before, and
+// neither does another guess of a file's encoding.
 func (s sidecars) over(stored film.Info) film.Sidecars {
-	if s.brokenNFO {
-		s.Details = stored.Details().Over(s.Details)
+	was := stored.Details()
+	respells := func(g textfile.Guess) bool {
+		return cmp.Or(g.Respells(was.Title, s.Title), g.Respells(was.Series, s.Series), g.Respells(was.Description, s.Description)) != ""
+	}
+	if s.brokenNFO || slices.ContainsFunc(s.guesses, respells) {
+		s.Details = was.Over(s.Details)
 	}
 	return s.Sidecars
 }

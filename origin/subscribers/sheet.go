@@ -148,11 +148,8 @@ func asUTF8(file []byte) (text []byte, legacy bool) {
 	if utf8.Valid(text) {
 		return text, false
 	}
-	var decoded []byte
-	for line := range bytes.Lines(text) { // each row is a record of its own
-		decoded = append(decoded, textfile.Decode(line, textfile.Western)...)
-	}
-	return decoded, true
+	text, _ = textfile.Decode(text, textfile.Western) // nothing is guessed
+	return text, true
 }
 
 func (s *sheet) reader(text []byte, lazy bool) *csv.Reader {

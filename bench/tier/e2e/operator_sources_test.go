@@ -126,3 +126,32 @@ func TestAnAmbiguousListInChromium(t *testing.T) {
 	p.Shows("0 added, 3 updated")
 	p.Hides("in doubt")
 }
+
+// An operator corrects the encoding that weir has guessed for a list in Windows-1257.
+func TestAListsEncodingInChromium(t *testing.T) {
+	story(t, tier.Admin)
+	tier.Need(t, "ffmpeg")
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "#EXTINF:-1,Télé\nhttp://%s/1.ts\n#EXTINF:-1 tvg-id=z,\xdeinios\nhttp://%[1]s/2.ts\n", r.Host)
+	}))
+	t.Cleanup(partner.Close)
+	n := served.Start(t, served.Options{Weir: weirBinary})
+	if out, err := n.Command("source", "add", "arena", partner.URL).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	p := chromium.Visit(t, n.LoginLink())
+	p.Click("Partner lists")
+	p.Click("arena")
+	p.Shows("Line 3 is not UTF-8, and weir assumes", "Télé")
+	p.Screenshots("guess")
+	p.Click("Edit")
+	p.Fill("Encoding", "baltic")
+	p.Click("Save")
+	p.Shows("is not a known encoding")
+	p.Fill("Encoding", "cp1257")
+	p.Click("Save")
+	p.Shows("windows-1257")
+	p.Click("Refresh now")
+	p.Shows("Žinios")
+	p.Hides("is not UTF-8")
+}

@@ -132,6 +132,7 @@ func TestABrowserPlaysAnEpisodeWithTheSubtitlesBesideIt(t *testing.T) {
 	s.Holds(`[document.querySelector('video track')].some((e) => (e.track.mode = 'showing') && e.readyState > 1)`)
 	s.Click("Add subtitles…")
 	s.Choose("File", write("ru.srt", "1\n00:00:01,000 --> 00:00:02,000\n\xcf\xf0\xe8\xe2\xe5\xf2\n"))
+	s.Fill("Encoding", "windows-1251")
 	s.Fill("Language", "Russian")
 	s.Click("Add")
 	s.Shows("Русский", "English (forced)")

@@ -207,8 +207,9 @@ const (
 	ScheduleUnsaved       Code = "schedule_unsaved"        // A schedule's journal cannot be written. Subject: channel.
 	SourceFailing         Code = "source_failing"          // The last refresh of a source has failed. Subject: source.
 	SourceShrunk          Code = "source_shrunk"           // A source's list has lost most of its channels, and is taken only by force. Subject: source.
-	SourceAmbiguous       Code = "source_ambiguous"        // A source's list leaves in doubt which entry is which channel, and waits for an operator. Subject: source.
+	SourceAmbiguous       Code = "source_ambiguous"        // A source's list leaves in doubt which entry is which channel or how a title is spelled, and waits for an operator. Subject: source.
 	SourceTooLong         Code = "source_too_long"         // A source's list has more channels than the origin takes. Subject: source.
+	SourceEncodingGuessed Code = "source_encoding_guessed" // A source's list is not UTF-8, and weir has guessed its encoding. Subject: source.
 	SourceMovesWaiting    Code = "source_moves_waiting"    // A source has moved channels to the groups of other packages, and an operator has to decide. Subject: source.
 )
 
@@ -227,6 +228,8 @@ const (
 	EPGProgrammesSkipped   Code = "epg_programmes_skipped"   // Programmes of a source of the EPG are left out. Subject: file or URL.
 	EPGIDsUnknown          Code = "epg_ids_unknown"          // No source of the EPG has the IDs of some channels.
 	EPGShiftUnused         Code = "epg_shift_unused"         // An item of catalog.guide_shifts names no source of the EPG. Subject: what it names.
+	EPGEncodingGuessed     Code = "epg_encoding_guessed"     // A source of the EPG is not UTF-8, and weir has guessed its encoding. Subject: file or URL.
+	EPGEncodingUnused      Code = "epg_encoding_unused"      // An item of catalog.guide_encodings names no source of the EPG. Subject: what it names.
 	EPGFailing             Code = "epg_failing"              // The EPG for apps cannot be written.
 	RecordingsFailed       Code = "recordings_failed"        // Planned recordings have failed.
 	ReplaysLost            Code = "replays_lost"             // The replays of events cannot be made.

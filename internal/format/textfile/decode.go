@@ -1,11 +1,13 @@
 // Package textfile turns the bytes of a file into UTF-8.
 //
-// It promises that a file means the same whether Notepad, PowerShell or a Unix tool saved it, that UTF-8 stays as it
-// is, and that it guesses an encoding only where its caller allows that.
+// It promises that a file means the same whether Notepad, PowerShell or a Unix tool saved it, that a line in UTF-8 stays
+// as it is beside lines in another encoding, and that it reports each guess.
 package textfile
 
 import (
 	"bytes"
+	"fmt"
+	"iter"
 	"regexp"
 	"strings"
 	"unicode"
@@ -14,6 +16,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/japanese"
 	wide "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
@@ -21,36 +24,47 @@ import (
 	"weir/internal/format/bom"
 )
 
-// Options say how to read text that is neither UTF-8 nor UTF-16. With the zero value, the declaration of an XML
-// document decides, or else ICU's detector.
-type Options struct {
-	Encoding encoding.Encoding // of such text; nil: it is unknown
-	Language string            // a BCP 47 tag, which decides where the text fits several encodings; "": it is unknown
+// Western is the encoding for names that identify something, and so must not depend on a guess.
+const Western = "windows-1252"
+
+// EncodingName returns the standard name of an encoding that an operator has given: windows-1251 for CP1251. The empty
+// name, which leaves the encoding to a guess, stays empty.
+func EncodingName(given string) (string, error) {
+	if given == "" {
+		return "", nil
+	}
+	e := lookup(given)
+	if e == nil {
+		return "", fmt.Errorf("%.40q is not a known encoding: allowed are names such as utf-8, windows-1251, iso-8859-2 and gbk", given)
+	}
+	return htmlindex.Name(e)
 }
 
-// Western reads such text as Windows-1252. It suits names that identify something, and so must not depend on a guess.
-var Western = Options{Encoding: charmap.Windows1252}
+// lookup returns the encoding that has a label in the WHATWG Encoding Standard, or nil.
+func lookup(label string) encoding.Encoding {
+	e, err := htmlindex.Get(label)
+	if err != nil || e == encoding.Replacement || e == charmap.XUserDefined {
+		return nil
+	}
+	return e
+}
 
-// Decode returns a file in UTF-8, without byte order marks.
-func Decode(file []byte, o Options) []byte {
-	file, _, _ = transform.Bytes(fromUnicode(file), file)              // it replaces what is invalid
-	file = bytes.ReplaceAll(file, []byte("\n"+bom.Mark), []byte("\n")) // each of several joined files may have a mark
-	if o.Encoding == encoding.Nop || utf8.Valid(file) {
-		return file
+// Decode returns a file in UTF-8, without byte order marks. The lines that are not UTF-8 are in the given encoding, or
+// else in the one that an XML document declares, or else in the one that it guesses. given is as [EncodingName] takes it.
+func Decode(file []byte, given string) ([]byte, Guess) {
+	d := &decoder{given: lookup(given)}
+	file = d.unmark(file)
+	if utf8.Valid(file) {
+		return file, Guess{}
 	}
-	if o.Encoding != nil {
-		return decodeAs(o.Encoding, file)
-	}
-	if declared, err := htmlindex.Get(declaredIn(file)); err == nil {
-		return decodeAs(declared, file)
-	}
-	return decodeAs(detect(sampleOf(nil, file), o.Language), file)
+	text := d.append(make([]byte, 0, len(file)), file)
+	return text, d.guess
 }
 
 // UTF8 is [Decode] for a file that may hold a key or a password, which a wrong guess would change. It returns the
 // bytes of another encoding as they are, and also random bytes that only begin like UTF-16.
 func UTF8(file []byte) []byte {
-	text := Decode(file, Options{Encoding: encoding.Nop})
+	text := new(decoder).unmark(file)
 	if !utf8.Valid(file) && utf8.Valid(text) && bytes.ContainsFunc(text, isBinary) {
 		return file
 	}
@@ -61,37 +75,172 @@ func isBinary(r rune) bool {
 	return r == utf8.RuneError || !unicode.IsPrint(r) && !unicode.IsSpace(r) && !unicode.Is(unicode.Cf, r)
 }
 
-var (
-	// UTF-16 without a byte order mark shows by the zeros in its first characters (XML 1.0, appendix F.1).
-	littleEndian = regexp.MustCompile(`^([\x01-\x7f]\x00){4}`)
-	bigEndian    = regexp.MustCompile(`^(\x00[\x01-\x7f]){4}`)
+// A decoder converts the parts of one file, in order.
+type decoder struct {
+	given     encoding.Encoding // by the operator; nil: none
+	declared  encoding.Encoding // by the XML document that is being read; nil: none
+	detected  encoding.Encoding // nil: the detector has not been needed yet
+	isUnicode bool              // by the file's first bytes, so an editor has left any declaration behind
+	guess     Guess
 
-	declaration = regexp.MustCompile(`^\s*<\?xml[^>]*\sencoding\s*=\s*["']([^"']+)`)
+	feeds, returns int // the line ends before the first line that is not UTF-8
+}
+
+// start returns what removes the byte order mark of a file that begins with head, and converts the encodings whose
+// lines could be taken for UTF-8.
+func (d *decoder) start(head []byte) transform.Transformer {
+	begins := func(s string) bool { return bytes.HasPrefix(head, []byte(s)) }
+	var whole encoding.Encoding
+	switch {
+	case bom.Has(head), begins("\xff\xfe"), begins("\xfe\xff"):
+		d.isUnicode = true
+		return wide.BOMOverride(transform.Nop)
+	case d.given == utf16LE, d.given == utf16BE, d.given == japanese.ISO2022JP:
+		whole = d.given
+	case d.given == nil && lookup(declaredIn(head)) == japanese.ISO2022JP:
+		whole = japanese.ISO2022JP
+	case begins("<\x00?\x00"): // a declaration in UTF-16 (XML 1.0, appendix F.1)
+		whole = utf16LE
+	case begins("\x00<\x00?"):
+		whole = utf16BE
+	default:
+		return transform.Nop
+	}
+	d.isUnicode = true
+	return whole.NewDecoder()
+}
+
+var (
+	utf16LE = wide.UTF16(wide.LittleEndian, wide.IgnoreBOM)
+	utf16BE = wide.UTF16(wide.BigEndian, wide.IgnoreBOM)
 )
 
-// fromUnicode returns a decoder that removes a byte order mark, converts UTF-16, and passes on all else.
-func fromUnicode(head []byte) transform.Transformer {
-	switch {
-	case littleEndian.Match(head):
-		return wide.UTF16(wide.LittleEndian, wide.IgnoreBOM).NewDecoder()
-	case bigEndian.Match(head):
-		return wide.UTF16(wide.BigEndian, wide.IgnoreBOM).NewDecoder()
-	}
-	return wide.BOMOverride(transform.Nop)
+// unmark applies start to a whole file.
+func (d *decoder) unmark(file []byte) []byte {
+	file, _, _ = transform.Bytes(d.start(file), file)                  // it replaces what is invalid
+	return bytes.ReplaceAll(file, []byte("\n"+bom.Mark), []byte("\n")) // each of several joined files may have a mark
 }
+
+const declarationStart = "<?xml"
+
+var declaration = regexp.MustCompile(`^<\?xml[^>]*\sencoding\s*=\s*["']([^"']+)`)
 
 // declaredIn returns the encoding that an XML document declares, or "". It leaves out UTF-8, which many programs
 // declare whatever they write, and UTF-16, in which the declaration would not be ASCII.
-func declaredIn(head []byte) string {
-	m := declaration.FindSubmatch(head)
+func declaredIn(document []byte) string {
+	m := declaration.FindSubmatch(document[:min(len(document), headSize)])
 	if m == nil || strings.HasPrefix(strings.ToLower(string(m[1])), "utf") {
 		return ""
 	}
 	return string(m[1])
 }
 
-// decodeAs also composes the accents that Windows-1258 has apart.
-func decodeAs(e encoding.Encoding, text []byte) []byte {
+// append appends a part in UTF-8. Each of several joined XML documents has its own declaration.
+func (d *decoder) append(out, part []byte) []byte {
+	for len(part) > 0 {
+		n := len(part)
+		if i := bytes.Index(part[1:], []byte(declarationStart)); i >= 0 {
+			n = 1 + i
+		}
+		if bytes.HasPrefix(part, []byte(declarationStart)) && !d.isUnicode {
+			d.declared = lookup(declaredIn(part[:n]))
+		}
+		out, part = d.appendDocument(out, part[:n]), part[n:]
+	}
+	return out
+}
+
+func (d *decoder) appendDocument(out, text []byte) []byte {
+	// Short texts in Chinese, Japanese and Korean are often valid UTF-8 by chance, so their declaration holds for all lines.
+	if _, isSingleByte := d.declared.(*charmap.Charmap); d.given == nil && d.declared != nil && !isSingleByte {
+		d.countLines(text)
+		return appendAs(out, d.declared, text)
+	}
+	n := validLines(text)
+	d.countLines(text[:n])
+	out, text = append(out, text[:n]...), text[n:]
+	if len(text) == 0 {
+		return out
+	}
+	e := d.encodingOf(text)
+	for line := range lines(text) {
+		if utf8.Valid(line) {
+			out = append(out, line...)
+		} else {
+			out = appendAs(out, e, line)
+		}
+	}
+	d.countLines(text)
+	return out
+}
+
+// encodingOf returns the encoding for a text whose first line is not UTF-8.
+func (d *decoder) encodingOf(text []byte) encoding.Encoding {
+	switch {
+	case d.given != nil:
+		return d.given
+	case d.declared != nil:
+		return d.declared
+	case d.detected != nil:
+		return d.detected
+	}
+	if d.guess.Line == 0 {
+		d.guess.Line = 1 + max(d.feeds, d.returns)
+	}
+	if isDamagedUTF8(text) { // that says nothing of the next part
+		d.guess.Encoding = damaged
+		return wide.UTF8
+	}
+	d.guess.Encoding = detect(text)
+	d.detected = lookup(d.guess.Encoding)
+	return d.detected
+}
+
+func (d *decoder) countLines(text []byte) {
+	if d.guess.Line == 0 {
+		d.feeds += bytes.Count(text, []byte("\n"))
+		d.returns += bytes.Count(text, []byte("\r"))
+	}
+}
+
+// appendAs also composes the accents that Windows-1258 has apart.
+func appendAs(out []byte, e encoding.Encoding, text []byte) []byte {
 	text, _ = e.NewDecoder().Bytes(text) // it replaces what is invalid
-	return norm.NFC.Bytes(text)
+	return append(out, norm.NFC.Bytes(text)...)
+}
+
+// beginsLine reports whether a text has a line break, an XML tag or the end of a JSON key at its start. Programs write
+// whole documents without a line break, so each of these begins a line. In no encoding is one within a character.
+func beginsLine(text []byte) bool {
+	c := text[0]
+	return c == '\n' || c == '\r' || c == '<' || c == '"' && len(text) > 1 && text[1] == ':'
+}
+
+// lines cuts a text by beginsLine. A line break is a line of its own.
+func lines(text []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		from := 0
+		for i := 1; i <= len(text); i++ {
+			if i == len(text) || beginsLine(text[i:]) || text[i-1] == '\n' || text[i-1] == '\r' {
+				if !yield(text[from:i]) {
+					return
+				}
+				from = i
+			}
+		}
+	}
+}
+
+// validLines returns how many bytes a text has before its first line that is not UTF-8.
+func validLines(text []byte) (n int) {
+	if utf8.Valid(text) {
+		return len(text)
+	}
+	for line := range lines(text) {
+		if !utf8.Valid(line) {
+			break
+		}
+		n += len(line)
+	}
+	return n
 }

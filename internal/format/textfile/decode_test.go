@@ -28,8 +28,6 @@ func TestTextIsReadAsEditorsSaveIt(t *testing.T) {
 	f([]byte("\uFEFFone\n\uFEFFtwo\n"), "one\ntwo\n") // cat one two
 	f(encode("\uFEFF"+text, binary.LittleEndian), text)
 	f(encode("\uFEFF"+text, binary.BigEndian), text)
-	f(encode("shop 4f1c\r\n", binary.LittleEndian), "shop 4f1c\r\n") // iconv -t UTF-16LE
-	f(encode("shop 4f1c\r\n", binary.BigEndian), "shop 4f1c\r\n")
 }
 
 // A secret of random bytes that begins like text is none.
@@ -44,6 +42,5 @@ func TestBytesThatAreNoTextStayAsTheyAre(t *testing.T) {
 	f("\xff\xfe\x01\x00\x02\x00")             // control characters
 	f("\xff\xfe\x00\xd8\x41\x00")             // half a pair
 	f("\x00\x00\x00\x00")                     // zeros
-	f("a\x00")                                // too short to tell
 	f("\x30\x82\x01\x0a\x02\x82\x01\x01\x00") // DER
 }

@@ -2,60 +2,50 @@ package textfile
 
 import (
 	"bufio"
-	"cmp"
+	"bytes"
 	"fmt"
 	"io"
 	"unicode/utf8"
 
-	"golang.org/x/net/html/charset"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
 const (
-	headSize = 512      // holds the declaration of an XML document
-	partSize = 64 << 10 // is the least that a reader decodes at once
+	headSize = 512       // holds the declaration of an XML document
+	partSize = 256 << 10 // is the most that a Reader decodes at once, and so what it guesses from
 )
 
-// NewReader is [Decode] with the zero [Options] for a file that need not fit into memory. A declared encoding applies
-// from the start, and so also to text that would be valid UTF-8.
-func NewReader(file io.Reader) (io.Reader, error) {
+// A Reader is [Decode] for a file that need not fit into memory.
+type Reader struct {
+	decoder
+	file   *bufio.Reader
+	buffer []byte
+	unread []byte // the end of buffer
+}
+
+// NewReader returns a Reader. It fails if the file declares an unknown encoding, and none is given.
+func NewReader(file io.Reader, given string) (*Reader, error) {
 	buffered := bufio.NewReaderSize(file, headSize)
 	head, err := buffered.Peek(headSize)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	if label := declaredIn(head); label != "" { // a byte order mark hides it, and rightly wins
-		text, err := charset.NewReaderLabel(label, buffered)
-		if err != nil {
-			return nil, fmt.Errorf("line 1: encoding %.40q is unknown: save it as UTF-8", label)
-		}
-		return text, nil
+	r := &Reader{decoder: decoder{given: lookup(given)}}
+	if label := declaredIn(bytes.TrimSpace(head)); label != "" && r.given == nil && lookup(label) == nil {
+		return nil, fmt.Errorf("line 1: encoding %.40q is unknown: save it as UTF-8", label)
 	}
-	parts := bufio.NewScanner(transform.NewReader(buffered, fromUnicode(head)))
-	parts.Buffer(make([]byte, 2*partSize), 2*partSize)
-	parts.Split(splitParts)
-	return &reader{parts: parts}, nil
+	r.file = bufio.NewReaderSize(transform.NewReader(buffered, r.start(head)), partSize)
+	return r, nil
 }
 
-type reader struct {
-	parts   *bufio.Scanner
-	sample  []byte // of the parts that were not UTF-8
-	found   encoding.Encoding
-	foundAt int // the length of the sample at that time
-	unread  []byte
-}
+// Guess returns the guess about what has been read so far.
+func (r *Reader) Guess() Guess { return r.guess }
 
 // Read implements [io.Reader].
-func (r *reader) Read(p []byte) (int, error) {
-	if len(r.unread) == 0 {
-		if !r.parts.Scan() {
-			return 0, cmp.Or(r.parts.Err(), io.EOF)
-		}
-		r.unread = r.parts.Bytes()
-		if !utf8.Valid(r.unread) {
-			r.unread = r.decode(r.unread)
+func (r *Reader) Read(p []byte) (int, error) {
+	for len(r.unread) == 0 {
+		if err := r.decodePart(); err != nil {
+			return 0, err
 		}
 	}
 	n := copy(p, r.unread)
@@ -63,34 +53,38 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// decode converts a part that is not UTF-8. It detects the encoding again whenever the sample has doubled.
-func (r *reader) decode(part []byte) []byte {
-	if r.found == unicode.UTF8 { // a damaged part says nothing about the next
-		r.sample, r.foundAt = nil, 0
+func (r *Reader) decodePart() error {
+	part, err := r.file.Peek(partSize) // the transformer repeats its error once the rest is read
+	if len(part) == 0 {
+		return err
 	}
-	r.sample = sampleOf(r.sample, part)
-	if len(r.sample) >= 2*r.foundAt {
-		r.found, r.foundAt = detect(r.sample, ""), len(r.sample)
+	if err == nil {
+		part = part[:wholeLines(part)]
 	}
-	return decodeAs(r.found, part)
-}
-
-// splitParts cuts behind a word, or else before a character of UTF-8.
-func splitParts(data []byte, atEOF bool) (int, []byte, error) {
-	if len(data) == 0 || len(data) < partSize && !atEOF {
-		return 0, nil, nil
-	}
-	if atEOF {
-		return len(data), data, nil
-	}
-	for n := len(data); n > 0; n-- {
-		if data[n-1] < '@' {
-			return n, data[:n], nil
+	if r.given == nil && r.declared == nil && r.detected == nil {
+		if n := validLines(part); n > 0 { // the guess gets a whole part, from the first line that needs it
+			part = part[:n]
 		}
 	}
-	n := len(data) - 1
-	for n > len(data)-utf8.UTFMax && !utf8.RuneStart(data[n]) {
+	r.buffer = r.append(r.buffer[:0], part)
+	r.unread = r.buffer
+	_, err = r.file.Discard(len(part))
+	return err
+}
+
+// wholeLines returns where to cut a full part: before its last line, or else before a character of UTF-8.
+func wholeLines(part []byte) int {
+	if n := bytes.LastIndexByte(part, '<'); n > len(part)/2 { // a declaration may have line breaks
+		return n
+	}
+	for n := len(part) - 1; n > 0; n-- {
+		if beginsLine(part[n:]) {
+			return n
+		}
+	}
+	n := len(part) - 1
+	for n > len(part)-utf8.UTFMax && !utf8.RuneStart(part[n]) {
 		n--
 	}
-	return n, data[:n], nil
+	return n
 }

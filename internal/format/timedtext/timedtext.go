@@ -89,6 +89,8 @@ type File struct {
 	Unreadable int      // cues that are damaged, or have times at which nothing can be shown
 	Notes      []string // for the operator: what else is not read as the file has it
 
+	Guess textfile.Guess // about its encoding
+
 	programme time.Duration // the time at which it says that the video starts
 	hour      time.Duration // how long an hour of its timecode lasts; 0: an hour
 }
@@ -99,9 +101,9 @@ func (f *File) note(text string) {
 	}
 }
 
-// Parse reads a file. The language helps to guess its encoding, and the video's frame rate serves formats that count
+// Parse reads a file. The encoding is as for [textfile.Decode], and the video's frame rate serves formats that count
 // frames. Either may be zero.
-func Parse(file []byte, language string, frameRate float64) (f File, err error) {
+func Parse(file []byte, encoding string, frameRate float64) (f File, err error) {
 	switch {
 	case len(file) > MaxBytes:
 		return f, fmt.Errorf("it has more than %d MiB", MaxBytes>>20)
@@ -110,7 +112,12 @@ func Parse(file []byte, language string, frameRate float64) (f File, err error) 
 	case isSTL(file):
 		f, err = readSTL(file)
 	default:
-		f, err = readText(textfile.Decode(file, textfile.Options{Language: language}), frameRate)
+		text, guess := textfile.Decode(file, encoding)
+		if bytes.Count(text, []byte{0}) > len(text)/4 {
+			return f, errors.New("it has many zero bytes: if it is UTF-16 without a byte order mark, give it the encoding utf-16le or utf-16be")
+		}
+		f, err = readText(text, frameRate)
+		f.Guess = guess
 	}
 	f.settle()
 	switch {

@@ -2,6 +2,7 @@ package timedtext
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -11,9 +12,9 @@ import (
 )
 
 // shown returns cues as "START-END[ SETTINGS] TEXT", in seconds, with | for a line break.
-func shown(t *testing.T, file, language string) string {
+func shown(t *testing.T, file, encoding string) string {
 	t.Helper()
-	f, err := Parse([]byte(file), language, 25)
+	f, err := Parse([]byte(file), encoding, 25)
 	if err != nil {
 		return err.Error()
 	}
@@ -63,8 +64,9 @@ func TestViewersReadTheWordsOfEachFormatAndNothingElse(t *testing.T) {
 	}
 }
 
-// A few cues are enough for the detector, also where the language is unknown or is English by a muxer's default.
-func TestTheEncodingIsDetectedWithoutTheLanguage(t *testing.T) {
+// Viewers read the right letters if the operator gives the encoding, and often without that. A guess is reported.
+func TestTheEncodingIsGivenOrGuessed(t *testing.T) {
+	misread := []string{"ru ibm866", "uk koi8-u", "el windows-1253", "lt windows-1257", "th windows-874"} // by ICU
 	for _, c := range [][3]string{
 		{"de", "windows-1252", "Ich weiß nicht, wo die Schlüssel sind.|Wir müssen früh nach Köln fahren.|Das wäre schön, aber ich höre nichts.|Grüße an die Brüder!"},
 		{"fr", "windows-1252", "Je ne sais pas où sont les clés.|À bientôt, mon cœur.|Ça va être un très bel été.|Il est déjà parti à la gare."},
@@ -87,50 +89,22 @@ func TestTheEncodingIsDetectedWithoutTheLanguage(t *testing.T) {
 		for name := range strings.FieldsSeq(c[1]) {
 			e, _ := htmlindex.Get(name)
 			file, err := e.NewEncoder().String("1\n00:00:01,000 --> 00:00:02,000\n" + strings.ReplaceAll(c[2], "|", "\n"))
-			for _, language := range []string{c[0], "", "en"} {
-				if got := shown(t, file, language); err != nil || got != "1s-2s "+c[2] {
-					t.Errorf("%s as %q: %s, %v", name, language, got, err)
-				}
+			if got := shown(t, file, name); err != nil || got != "1s-2s "+c[2] {
+				t.Errorf("%s as %s: %s, %v", c[0], name, got, err)
+			}
+			read, _ := Parse([]byte(file), "", 25)
+			isRight := shown(t, file, "") == "1s-2s "+c[2]
+			if read.Guess.Line != 3 || isRight == slices.Contains(misread, c[0]+" "+name) {
+				t.Errorf("%s in %s is guessed as %+v, which is right: %t", c[0], name, read.Guess, isRight)
 			}
 		}
 	}
 }
 
-func TestOneSentenceIsDecodedWithItsLanguage(t *testing.T) {
-	const times = "1\n00:00:01,000 --> 00:00:02,000\n"
-	for _, c := range [][3]string{
-		{"de", "windows-1252", "Grüße aus Köln"},
-		{"fr", "windows-1252", "À bientôt, mon cœur – ça va être l’été"},
-		{"pl", "windows-1250 iso-8859-2", "Nie wiem, gdzie są moje książki. Może już śpią?"},
-		{"cs", "windows-1250 iso-8859-2", "Příliš žluťoučký kůň už šel domů"},
-		{"hu", "windows-1250", "Először a tűzről beszélünk"},
-		{"tr", "windows-1254", "Yarın ışıkları açacağız, değil mi?"},
-		{"lt", "windows-1257", "Aš nežinau, kur jūsų raktų dėžė"},
-		{"ru", "windows-1251 koi8-r iso-8859-5 ibm866", "Привет, как у тебя сегодня дела?"},
-		{"uk", "windows-1251 koi8-u", "Ми їдемо до міста, і це є добре"},
-		{"el", "windows-1253 iso-8859-7", "Άκου, δεν ξέρω πού είναι το σπίτι"},
-		{"he", "windows-1255", "אני לא יודע איפה הבית שלך"},
-		{"ar", "windows-1256 iso-8859-6", "لا أعرف أين هو المنزل"},
-		{"th", "windows-874", "ฉันไม่รู้ว่าบ้านอยู่ที่ไหน"},
-		{"zh", "gbk", "我不知道你们的房子在哪里"},
-		{"zh-Hant", "big5", "我不知道你們的房子在哪裡"},
-		{"ja", "shift_jis euc-jp", "あなたの家がどこにあるか知りません"},
-		{"ko", "euc-kr", "나는 당신의 집이 어디에 있는지 모릅니다"},
-	} {
-		for name := range strings.FieldsSeq(c[1] + " utf-8 utf-16le utf-16be") {
-			e, _ := htmlindex.Get(name)
-			file, err := e.NewEncoder().String(times + c[2])
-			if got := shown(t, file, c[0]); err != nil || got != "1s-2s "+c[2] {
-				t.Errorf("%s as %q: %s, %v", name, c[0], got, err)
-			}
-		}
-	}
-	marked, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(times + "Köln")
-	for _, c := range [][3]string{
-		{marked, "", "Köln"},
-		{times + "Da\xe8a", "hr", "Dača"}, {times + "Da\xe8a", "it", "Daèa"}, // only the language tells
-	} {
-		if got := shown(t, c[0], c[1]); got != "1s-2s "+c[2] {
+func TestUTF16NeedsAByteOrderMarkOrItsName(t *testing.T) {
+	marked, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String("1\n00:00:01,000 --> 00:00:02,000\nKöln")
+	for _, c := range [][3]string{{marked, "", "1s-2s Köln"}, {marked[2:], "utf-16be", "1s-2s Köln"}, {marked[2:], "", "give it the encoding utf-16le or utf-16be"}} {
+		if got := shown(t, c[0], c[1]); !strings.HasSuffix(got, c[2]) {
 			t.Errorf("%q as %q: %s", c[0], c[1], got)
 		}
 	}

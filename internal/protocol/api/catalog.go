@@ -105,6 +105,9 @@ type GuideSource struct {
 
 	Lists []string `json:"lists,omitempty"` // The partners' lists that name it.
 	Shift Seconds  `json:"shift,omitzero"`  // How much later catalog.guide_shifts makes its programmes.
+
+	Encoding string `json:"encoding,omitempty"` // The encoding that catalog.guide_encodings gives it.
+	Guess    Guess  `json:"guess,omitzero"`     // The one that weir has guessed for the EPG that is in use. It is absent if nothing was guessed.
 }
 
 // A RecordRequest chooses a programme of the EPG to become an asset.

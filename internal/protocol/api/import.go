@@ -37,10 +37,19 @@ type ImportRequest struct {
 
 	Headers map[string]string `json:"headers,omitempty"` // Headers to set for its list, streams, EPG and logos, such as User-Agent. An empty value removes one, and the others stay.
 
+	Encoding *string `json:"encoding,omitempty"` // The encoding of the list's lines that are not UTF-8, such as windows-1251. The source keeps it. With an empty text, weir guesses it, as for a new source.
+
 	From     string    `json:"from,omitempty"`     // The name of the file, or the URL, from which entries or list were read. The origin refreshes a URL.
 	Complete bool      `json:"complete,omitempty"` // True says that entries are the whole list, so that the source's other channels have left it.
 	Guides   []string  `json:"guides,omitempty"`   // With entries, the URLs of the EPG that the list names.
 	Skipped  []Dropped `json:"skipped,omitempty"`  // With entries, those of the list that weir cannot play, by their reasons.
+	Guess    Guess     `json:"guess,omitzero"`     // With entries, the encoding that their reader has guessed.
+}
+
+// A Guess says how the lines of a file were read that are not UTF-8, and whose encoding nobody has stated.
+type Guess struct {
+	Encoding string `json:"encoding"` // The encoding that was assumed. With utf-8, the lines only have damaged bytes.
+	Line     int    `json:"line"`     // The first of those lines.
 }
 
 // An Entry is a channel as a list has it.
@@ -86,7 +95,7 @@ type Import struct {
 	Entries  []Imported `json:"entries"`            // The entries that were not omitted, in order, and the channels that have left the list.
 	Warnings []string   `json:"warnings,omitempty"` // What to check about the import as a whole.
 	Groups   []Group    `json:"groups,omitempty"`   // All groups of list or url, by name.
-	Refusal  string     `json:"refusal,omitempty"`  // In a dry run of list or url, why so many channels cannot be imported.
+	Refusal  string     `json:"refusal,omitempty"`  // In a dry run of list or url, why so many channels cannot be imported. With a guess, that the source has an encoding, in which the list has to be read again.
 	Guides   []string   `json:"guides,omitempty"`   // In a dry run of list or url, the whole URLs of its url-tvg that catalog.guide lacks.
 
 	Source  *Source   `json:"source,omitempty"`  // The source that remembers the list, as it is afterwards.

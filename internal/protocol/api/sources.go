@@ -34,6 +34,9 @@ type Source struct {
 
 	Headers map[string]string `json:"headers,omitempty"` // The headers of its requests, also those behind its URL. A secret value is ***.
 
+	Encoding string `json:"encoding,omitempty"` // The encoding that an operator has given it.
+	Guess    Guess  `json:"guess,omitzero"`     // Without that, the one that weir has guessed for its last list. It is absent if the list was UTF-8.
+
 	Listed      int          `json:"listed"`                 // How many of its channels the list has.
 	Gone        int          `json:"gone"`                   // How many have left the list, and are hidden.
 	Deleted     int          `json:"deleted"`                // How many an operator has deleted.
@@ -62,6 +65,8 @@ type SourceSettings struct {
 	VerifyTLS    *bool `json:"verify_tls,omitempty"`    // Whether the certificates of the list, its streams and its EPG are verified, as they are for a new source.
 
 	Headers map[string]string `json:"headers,omitempty"` // Headers to set for its list, streams, EPG and logos, such as User-Agent. An empty value removes one, and the others stay.
+
+	Encoding *string `json:"encoding,omitempty"` // The encoding of the list's lines that are not UTF-8, such as windows-1251. The source keeps it. With an empty text, weir guesses it, as for a new source.
 
 	AcceptMoves  []string `json:"accept_moves,omitempty"`  // These channels go to the groups to which the list has moved them.
 	DeclineMoves []string `json:"decline_moves,omitempty"` // These keep their groups, without a warning until the list moves them again.
@@ -106,6 +111,8 @@ type RefreshRequest struct {
 	Force  bool `json:"force,omitempty"`   // True takes a list that has lost most of its channels, or is ambiguous. A channel in doubt then goes by its title and its EPG ID.
 	ByURL  bool `json:"by_url,omitempty"`  // True takes an ambiguous list, and leaves each channel in doubt on its URL, whatever that shows now.
 	DryRun bool `json:"dry_run,omitempty"` // True reports what would happen, and changes nothing.
+
+	Encoding *string `json:"encoding,omitempty"` // The encoding of the list's lines that are not UTF-8, such as windows-1251. The source keeps it. With an empty text, weir guesses it, as for a new source.
 }
 
 // A RestoreRequest adds deleted channels of a source again, and gives others the list's URL back.

@@ -22,7 +22,7 @@ type SubtitleTrack struct {
 	From  string   `json:"from" enum:"video,sidecar,operator"`
 	Shift Seconds  `json:"shift,omitempty"` // How much later its cues are shown than its file says. It is negative if they are shown earlier.
 	Lost  LostCues `json:"lost,omitzero"`   // The cues of its file that viewers do not see.
-	Notes []string `json:"notes,omitempty"` // What the operator should know: a timecode that weir has found or suspects, lost cues, and what it has not read.
+	Notes []string `json:"notes,omitempty"` // What the operator should know: a timecode that weir has found or suspects, lost cues, an encoding that it has guessed, and what it has not read.
 }
 
 // LostCues counts the cues of subtitles that viewers do not see.
@@ -98,9 +98,13 @@ func (c *Client) Subtitles(ctx context.Context, film string) (a Subtitles, err e
 	return a, err
 }
 
-// SetSubtitles adds a file to them, or replaces those with that ID. nil removes them.
-func (c *Client) SetSubtitles(ctx context.Context, film, id string, file []byte) (a Subtitles, err error) {
-	err = c.setFile(ctx, subtitlesPath(film)+"/"+url.PathEscape(id), file, &a)
+// SetSubtitles adds a file to them, or replaces those with that ID. nil removes them. The encoding may be "".
+func (c *Client) SetSubtitles(ctx context.Context, film, id string, file []byte, encoding string) (a Subtitles, err error) {
+	path := subtitlesPath(film) + "/" + url.PathEscape(id)
+	if encoding != "" {
+		path += "?encoding=" + url.QueryEscape(encoding)
+	}
+	err = c.setFile(ctx, path, file, &a)
 	return a, err
 }
 

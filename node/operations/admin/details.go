@@ -63,7 +63,7 @@ func (a detailsAPI) setSubtitles(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	return subtitlesOf(a.library.SetSubtitles(r.Context(), r.PathValue("name"), r.PathValue("id"), file))
+	return subtitlesOf(a.library.SetSubtitles(r.Context(), r.PathValue("name"), r.PathValue("id"), file, r.URL.Query().Get("encoding")))
 }
 
 func (a detailsAPI) shiftSubtitles(r *http.Request) (int, any, error) {

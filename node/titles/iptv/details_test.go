@@ -8,7 +8,7 @@ import (
 func TestDetailsAreKeptOrReported(t *testing.T) {
 	f := func(header, attributes, rest, want string) {
 		t.Helper()
-		all, err := Parse([]byte("#EXTM3U " + header + "\n#EXTINF:-1 " + attributes + ",A\n" + rest))
+		all, _, err := Parse([]byte("#EXTM3U "+header+"\n#EXTINF:-1 "+attributes+",A\n"+rest), "")
 		if err != nil {
 			t.Fatal(err)
 		}

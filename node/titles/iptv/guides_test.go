@@ -8,7 +8,7 @@ import (
 func TestAListNamesItsEPG(t *testing.T) {
 	f := func(header, want string) {
 		t.Helper()
-		all, err := Parse([]byte(header + "\r\n#EXTINF:-1,One\r\nhttp://h/1"))
+		all, _, err := Parse([]byte(header+"\r\n#EXTINF:-1,One\r\nhttp://h/1"), "")
 		if got := strings.Join(Guides(all, []string{"http://known/e"}), " "); err != nil || got != want {
 			t.Errorf("%s names %q, want %q: %v", header, got, want, err)
 		}

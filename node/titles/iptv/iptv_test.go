@@ -14,7 +14,7 @@ import (
 
 func described(t *testing.T, list string) string {
 	t.Helper()
-	all, err := Parse([]byte(list))
+	all, _, err := Parse([]byte(list), "")
 	if err != nil {
 		return err.Error()
 	}
@@ -63,15 +63,18 @@ func TestListsAsProvidersWriteThem(t *testing.T) {
 }
 
 func TestListsAsEditorsSaveThem(t *testing.T) {
-	for saved, want := range map[string]string{"\xd0\xee\xf1\xf1\xe8\xff 1": "Россия 1", "E\xf0itim": "Eğitim"} { // Windows-1251 and 1254
-		if got := described(t, "#EXTINF:-1,"+saved+"\nhttp://h/1\n"); got != want+" [] 0 http://h/1" {
-			t.Errorf("%s is read as %s", want, got)
+	for _, c := range [][3]string{{"\xd0\xee\xf1\xf1\xe8\xff 1", "", "Россия 1"}, {"E\xf0itim", "windows-1254", "Eğitim"}} {
+		if all, _, err := Parse([]byte("#EXTINF:-1,"+c[0]+"\nhttp://h/1\n"), c[1]); err != nil || all[0].Title != c[2] {
+			t.Errorf("%s is read as %v, %v", c[2], all, err)
 		}
 	}
 	const list = "#EXTINF:-1,Télé\nhttp://h/1\n"
 	wide := "\xff\xfe"
 	for _, u := range utf16.Encode([]rune(list)) {
 		wide += string([]byte{byte(u), byte(u >> 8)})
+	}
+	if got := described(t, wide[2:]); !strings.Contains(got, "give it the encoding utf-16le") {
+		t.Error("without a byte order mark:", got)
 	}
 	for _, saved := range []string{"\ufeff" + list, wide, strings.ReplaceAll(list, "é", "\xe9"), strings.ReplaceAll(list, "\n", " \r\n"), strings.ReplaceAll(list, "\n", "\r")} {
 		if got := described(t, saved); got != "Télé [] 0 http://h/1" {
@@ -84,7 +87,7 @@ func TestListsAsEditorsSaveThem(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add("#EXTINF:-1 tvg-id=\"a\" b='c' d=e,Ä\n#EXTHTTP:{\"a\":\"b\"}\n#KODIPROP:a_headers=b=c\nhttp://a:b@h/1|User-Agent=P\nargs: -i x")
 	f.Fuzz(func(t *testing.T, list string) {
-		all, _ := Parse([]byte(list))
+		all, _, _ := Parse([]byte(list), "")
 		for _, e := range all {
 			if err := config.CheckChannelName(Stem("", e.Title) + "_100000"); err != nil {
 				t.Error(err)
@@ -202,7 +205,7 @@ func TestTheWorkGrowsWithTheList(t *testing.T) {
 func TestAnXtreamURLHasTheChannelsID(t *testing.T) {
 	for url, want := range map[string]int{"http://x.example/live/u/p/17.ts": 17, "http://x.example/live/u/p%2Fq/18.m3u8?a=b": 18, "http://x.example:8080/u/p/19": 19,
 		"http://x.example/hls/news/720.m3u8": 0, "http://x.example/live/u/p/12345678901.ts": 0, "http://x.example/17.ts": 0} {
-		if all, err := Parse([]byte(url)); err != nil || all[0].StreamID != want {
+		if all, _, err := Parse([]byte(url), ""); err != nil || all[0].StreamID != want {
 			t.Errorf("%s: %+v, %v, want the ID %d", url, all, err, want)
 		}
 	}

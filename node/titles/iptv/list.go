@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"weir/encoder/input"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 )
 
@@ -22,20 +23,19 @@ import (
 var ErrNoURL = errors.New("it is no http or https URL")
 
 // Fetch returns the entries of the list at a URL. Its errors name only the host, since the rest is the operator's account.
-// The rules are for its redirects too.
-func Fetch(ctx context.Context, url string, limit int, rules input.Rules) ([]Entry, error) {
-	var all []Entry
+// The rules are for its redirects too. The encoding is as for [Parse].
+func Fetch(ctx context.Context, url, encoding string, limit int, rules input.Rules) (all []Entry, guess textfile.Guess, _ error) {
 	text, err := download(ctx, url, limit, rules)
 	if errors.Is(err, ErrNoURL) {
-		return nil, err
+		return nil, guess, err
 	}
 	if err == nil {
-		all, err = Parse(text)
+		all, guess, err = Parse(text, encoding)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the list at %s: %w", Host(url), err)
+		return nil, guess, fmt.Errorf("the list at %s: %w", Host(url), err)
 	}
-	return all, nil
+	return all, guess, nil
 }
 
 // download returns the body at a URL, which its errors do not repeat.

@@ -34,15 +34,22 @@ type Entry struct {
 // leastEntry is how many bytes an entry with a title and a URL has at least, as a rule.
 const leastEntry = 64
 
-// Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry.
-func Parse(text []byte) ([]Entry, error) {
+// Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry. The
+// encoding is as for [textfile.Decode].
+func Parse(file []byte, encoding string) ([]Entry, textfile.Guess, error) {
+	text, guess := textfile.Decode(file, encoding)
+	all, err := parse(text)
+	return all, guess, err
+}
+
+func parse(text []byte) ([]Entry, error) {
 	all := slices.Grow([]Entry(nil), min(bytes.Count(text, []byte("#EXTINF:")), len(text)/leastEntry))
 	var header, next pending
 	var group string // of EXTGRP in front of an entry, which holds until the next one
 	var guides []string
 	seen := make(map[[2]string]int, cap(all))
 	isList := false
-	for line := range strings.FieldsFuncSeq(string(textfile.Decode(text, textfile.Options{})), func(r rune) bool { return r == '\n' || r == '\r' }) {
+	for line := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == '\n' || r == '\r' }) {
 		line = strings.TrimSpace(line)
 		tag, value, _ := strings.Cut(line, ":")
 		tag = strings.ToUpper(tag)
@@ -82,7 +89,9 @@ func Parse(text []byte) ([]Entry, error) {
 			all = append(all, Entry{Entry: api.Entry{Title: "(no name)"}, Skip: notAStream})
 		}
 	}
-	if !isList {
+	if !isList && bytes.IndexByte(text, 0) >= 0 {
+		return nil, errors.New("this is no M3U list of channels, and has zero bytes: if it is UTF-16 without a byte order mark, give it the encoding utf-16le or utf-16be")
+	} else if !isList {
 		return nil, errors.New("this is no M3U list of channels: it has no line that starts with #EXTINF or is a URL")
 	}
 	if next.described {

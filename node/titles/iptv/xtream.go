@@ -22,6 +22,7 @@ type Login struct {
 	Server             string // its URL, perhaps with the options of an input
 	Username, Password string
 	Rules              input.Rules // as for [Fetch]
+	Encoding           string      // likewise
 }
 
 // LoginOf returns the login in the URL of such a server's M3U list.
@@ -51,7 +52,7 @@ func (l Login) Account(ctx context.Context) (Account, error) {
 			Formats      rows[scalar] `json:"allowed_output_formats"`
 		} `json:"user_info"`
 	}
-	if err := l.request(ctx, "", maxAccount, &response); err != nil {
+	if _, err := l.request(ctx, "", maxAccount, &response); err != nil {
 		return Account{}, err
 	}
 	user := response.User
@@ -82,24 +83,27 @@ type liveStream struct {
 }
 
 // Channels returns the live streams of an account. A response may have limit bytes.
-func (l Login) Channels(ctx context.Context, a Account, limit int) ([]Entry, error) {
+func (l Login) Channels(ctx context.Context, a Account, limit int) ([]Entry, textfile.Guess, error) {
+	var streams rows[liveStream]
+	guess, err := l.request(ctx, "get_live_streams", limit, &streams)
+	if err != nil {
+		return nil, guess, err
+	}
+	l.Encoding = cmp.Or(l.Encoding, guess.Encoding) // the categories are too few for a guess of their own
 	var categories rows[struct {
 		ID   scalar `json:"category_id"`
 		Name scalar `json:"category_name"`
 	}]
-	if err := l.request(ctx, "get_live_categories", limit, &categories); err != nil {
-		return nil, err
+	ofCategories, err := l.request(ctx, "get_live_categories", limit, &categories)
+	if err != nil {
+		return nil, guess, err
 	}
 	groups, places := map[scalar]string{}, map[scalar]int{}
 	for i, c := range categories {
 		groups[c.ID], places[c.ID] = string(c.Name), i-len(categories) // streams without a category come last
 	}
-	var streams rows[liveStream]
-	if err := l.request(ctx, "get_live_streams", limit, &streams); err != nil {
-		return nil, err
-	}
 	if len(categories) == 0 && slices.ContainsFunc(streams, func(s liveStream) bool { return s.Category.number() > 0 }) {
-		return nil, l.failed(errors.New("it sends none of its streams' categories"))
+		return nil, guess, l.failed(errors.New("it sends none of its streams' categories"))
 	}
 	slices.SortStableFunc(streams, func(a, b liveStream) int { return places[a.Category] - places[b.Category] }) // as apps show them
 	var all []Entry
@@ -113,7 +117,7 @@ func (l Login) Channels(ctx context.Context, a Account, limit int) ([]Entry, err
 		seen[e.StreamID] = len(all)
 		all = append(all, e)
 	}
-	return all, nil
+	return all, cmp.Or(guess, ofCategories), nil
 }
 
 func (l Login) entry(s liveStream, a Account, groups map[scalar]string) (e Entry) {
@@ -136,19 +140,21 @@ func (l Login) entry(s liveStream, a Account, groups map[scalar]string) (e Entry
 	return e
 }
 
-func (l Login) request(ctx context.Context, action string, limit int, into any) error {
+func (l Login) request(ctx context.Context, action string, limit int, into any) (guess textfile.Guess, _ error) {
 	text, err := download(ctx, l.script("player_api.php", action), limit, l.Rules)
 	switch {
 	case errors.Is(err, ErrNoURL):
-		return err
+		return guess, err
 	case err != nil:
-		return l.failed(err)
+		return guess, l.failed(err)
 	case action == "" && string(text) == "[]":
-		return l.failed(errRefused)
-	case json.Unmarshal(textfile.Decode(text, textfile.Options{}), into) != nil: // its error would quote the response
-		return l.failed(errors.New("the response of player_api.php is not that of the Xtream Codes API"))
+		return guess, l.failed(errRefused)
 	}
-	return nil
+	text, guess = textfile.Decode(text, l.Encoding)
+	if json.Unmarshal(text, into) != nil { // its error would quote the response
+		return guess, l.failed(errors.New("the response of player_api.php is not that of the Xtream Codes API"))
+	}
+	return guess, nil
 }
 
 func (l Login) failed(err error) error {

@@ -46,7 +46,8 @@ func newCandidates(ctx context.Context, s Subscribers, r *api.TraceRequest) (*ca
 		c.add(text)
 	}
 	isBreak := func(r rune) bool { return r == '\n' || r == '\r' }
-	for line := range strings.FieldsFuncSeq(string(textfile.Decode(list, textfile.Western)), isBreak) {
+	list, _ = textfile.Decode(list, textfile.Western) // nothing is guessed
+	for line := range strings.FieldsFuncSeq(string(list), isBreak) {
 		if len(c.subjects) >= maxSubjects {
 			return nil, api.Invalid("subjects_file", "has more than %d lines", maxSubjects)
 		}

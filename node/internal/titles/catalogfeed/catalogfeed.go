@@ -280,6 +280,7 @@ func (p *Feed) contents() *catalog.Contents {
 	c.RefusesImage = func(ref catalog.ImageRef) bool { return p.refusals.Has(images.Source(ref)) }
 	c.Guides, c.GuideHosts = from.guides.After(cfg.Catalog.Guide)
 	c.GuideOwners, c.GuideShifts = from.guides.Owners(cfg.Catalog.Guide), cfg.Catalog.Shifts()
+	c.GuideEncodings = cfg.Catalog.Encodings()
 	if isFirst {
 		c.Channels = p.allChannels(c.Zone)
 	} else {

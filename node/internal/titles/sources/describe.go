@@ -79,7 +79,7 @@ func (m *member) state(removed bool) string {
 // version returns that of the settings. A refresh leaves it as it is.
 func (s *source) version() string {
 	return api.VersionFrom(s.Every, s.Connections, s.NoEPG, strings.Join(s.Groups, "\n"), s.AllowPrivate, s.FollowGroups, s.rules().Unverified,
-		fmt.Sprint(s.shownHeaders()))
+		fmt.Sprint(s.shownHeaders())+s.Encoding)
 }
 
 func (s *Service) describe(name string, x *source, t *tally) api.Source {
@@ -87,7 +87,7 @@ func (s *Service) describe(name string, x *source, t *tally) api.Source {
 		Connections: cmp.Or(x.Connections, x.Allowed), EPG: !x.NoEPG, Listed: t.listed, Gone: t.gone, Deleted: t.deleted,
 		Changed: x.Changed, Checked: s.lastChecked(name), Problem: x.Problem, ProblemCode: x.problemCode(), Dropped: x.Dropped,
 		AllowPrivate: x.AllowPrivate, FollowGroups: x.FollowGroups, Unverified: x.rules().Unverified, Moves: t.moves,
-		Headers: x.shownHeaders(), Skipped: x.Skipped, Version: x.version()}
+		Headers: x.shownHeaders(), Skipped: x.Skipped, Encoding: x.Encoding, Guess: x.Guess, Version: x.version()}
 	if x.URL != "" {
 		out.Kind, out.From, out.Every = "url", x.host(), x.Every
 	}

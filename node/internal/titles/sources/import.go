@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/transport/web"
 	"weir/node/config"
@@ -32,7 +33,17 @@ func (s *Service) Import(ctx context.Context, r *api.ImportRequest) (api.Import,
 	if err := check(r); err != nil {
 		return api.Import{}, err
 	}
-	l, err := listOf(ctx, r, s.store.current.Load().rulesFor(r))
+	all := s.store.current.Load()
+	out, err := s.importAs(ctx, r, *cmp.Or(r.Encoding, &cmp.Or(all.sources[r.Source], &source{}).Encoding))
+	if out.Refusal == hasEncoding && r.Entries == nil { // only the entries have told which source it is
+		return s.importAs(ctx, r, out.Source.Encoding)
+	}
+	return out, err
+}
+
+// importAs is Import with the encoding of the request's list, which may be "".
+func (s *Service) importAs(ctx context.Context, r *api.ImportRequest, encoding string) (api.Import, error) {
+	l, err := listOf(ctx, r, encoding, s.store.current.Load().rulesFor(r))
 	if err != nil {
 		return api.Import{}, err
 	}
@@ -70,18 +81,21 @@ func check(r *api.ImportRequest) error {
 	case len(jsonOf(r.Skipped)) > maxSkipped:
 		return api.Invalid("skipped", "allowed are %d bytes", maxSkipped)
 	}
-	return new(source).setHeaders(r.Headers)
+	if name, _ := textfile.EncodingName(r.Guess.Encoding); r.Guess != (api.Guess{}) && (name == "" || name != r.Guess.Encoding || r.Guess.Line < 1) {
+		return api.Invalid("guess", "needs the standard name of an encoding, such as windows-1251, and a line from 1")
+	}
+	return cmp.Or(new(source).setEncoding(r.Encoding), new(source).setHeaders(r.Headers))
 }
 
-func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list, error) {
+func listOf(ctx context.Context, r *api.ImportRequest, encoding string, rules input.Rules) (list, error) {
 	if r.URL != "" {
-		l, err := fetch(ctx, location{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)}, rules)
+		l, err := fetch(ctx, location{URL: strings.TrimSpace(r.URL), Username: strings.TrimSpace(r.Username), Password: strings.TrimSpace(r.Password)}, encoding, rules)
 		if err != nil {
 			return l, api.Invalid("url", "%v", err)
 		}
 		return l, nil
 	}
-	l := list{from: location{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, skipped: r.Skipped, complete: r.Complete}
+	l := list{from: location{File: fmt.Sprintf("%.200s", r.From)}, guides: r.Guides, skipped: r.Skipped, complete: r.Complete, guess: textfile.Guess(r.Guess)}
 	if strings.Contains(r.From, "://") {
 		l.from = location{URL: r.From}
 	}
@@ -96,7 +110,7 @@ func listOf(ctx context.Context, r *api.ImportRequest, rules input.Rules) (list,
 		if text, err = iptv.Read(bytes.NewReader(text), maxFetched); err != nil {
 			return l, api.Invalid("list", "%v", err)
 		}
-		if l.entries, err = iptv.Parse(text); err != nil {
+		if l.entries, l.guess, err = iptv.Parse(text, encoding); err != nil {
 			return l, api.Invalid("list", "%v", err)
 		}
 		l.guides, l.complete = iptv.Guides(l.entries, nil), true
@@ -115,6 +129,10 @@ func (p *plan) importList(r *api.ImportRequest, l list) error {
 		}
 	}
 	p.open(name)
+	if l.guess.Line > 0 && r.Encoding == nil && p.source.Encoding != "" {
+		p.out.Refusal = hasEncoding
+		return nil
+	}
 	if err := p.configure(r, l.from); err != nil {
 		return err
 	}
@@ -152,7 +170,7 @@ func (p *plan) configure(r *api.ImportRequest, from location) error {
 		s.AlwaysOpen = !*r.OnDemand
 	}
 	return s.set(api.SourceSettings{Every: r.Every, Connections: r.Connections, EPG: r.EPG,
-		AllowPrivate: r.AllowPrivate, FollowGroups: r.FollowGroups, VerifyTLS: r.VerifyTLS, Headers: r.Headers})
+		AllowPrivate: r.AllowPrivate, FollowGroups: r.FollowGroups, VerifyTLS: r.VerifyTLS, Headers: r.Headers, Encoding: r.Encoding})
 }
 
 func (p *plan) create(r *api.ImportRequest) error {
@@ -191,7 +209,7 @@ func (s *source) set(to api.SourceSettings) error {
 	if to.Groups != nil {
 		s.Groups = distinct(to.Groups)
 	}
-	return s.setHeaders(to.Headers)
+	return cmp.Or(s.setEncoding(to.Encoding), s.setHeaders(to.Headers))
 }
 
 func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }

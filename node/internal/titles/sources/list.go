@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/node/titles/iptv"
 )
@@ -20,8 +21,9 @@ const (
 type list struct {
 	from     location
 	entries  []iptv.Entry
-	complete bool // a channel that it lacks has left it
-	outside  bool // it has come from a public address
+	guess    textfile.Guess // about its encoding
+	complete bool           // a channel that it lacks has left it
+	outside  bool           // it has come from a public address
 	guides   []string
 	skipped  []api.Dropped // by the command that has read it
 	account  *iptv.Account // nil: none is known
@@ -35,27 +37,27 @@ func (p location) login() (iptv.Login, bool) {
 	return iptv.LoginOf(p.URL)
 }
 
-func fetch(ctx context.Context, from location, rules input.Rules) (l list, err error) {
+func fetch(ctx context.Context, from location, encoding string, rules input.Rules) (l list, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	l = list{from: from, complete: true}
 	ctx = l.noteOutside(ctx)
 	from.URL = iptv.Address(from.URL) + rules.Options
 	if from.Username == "" {
-		if l.entries, err = iptv.Fetch(ctx, from.URL, maxFetched, rules); err == nil {
+		if l.entries, l.guess, err = iptv.Fetch(ctx, from.URL, encoding, maxFetched, rules); err == nil {
 			l.guides = iptv.Guides(l.entries, nil)
 			l.findAccount(ctx, rules)
 		}
 		return l, err
 	}
 	login, _ := from.login()
-	login.Rules = rules
+	login.Rules, login.Encoding = rules, encoding
 	account, err := login.Account(ctx)
 	if err != nil {
 		return l, err
 	}
 	l.account = &account
-	l.entries, err = login.Channels(ctx, account, maxFetched)
+	l.entries, l.guess, err = login.Channels(ctx, account, maxFetched)
 	return l, err
 }
 

@@ -26,6 +26,9 @@ func (s *Service) Refresh(ctx context.Context, name string, r api.RefreshRequest
 	if from.URL == "" {
 		return api.Import{}, api.BadRequest("source %s is a file, so send it again: weir source refresh %[1]s FILE", name)
 	}
+	if err := new(source).setEncoding(r.Encoding); err != nil {
+		return api.Import{}, err
+	}
 	out, err := s.refreshFrom(ctx, name, from, r)
 	if r.DryRun || ctx.Err() != nil {
 		return out, err
@@ -45,13 +48,16 @@ func (s *Service) Refresh(ctx context.Context, name string, r api.RefreshRequest
 }
 
 func (s *Service) refreshFrom(ctx context.Context, name string, from *source, r api.RefreshRequest) (api.Import, error) {
-	l, err := fetch(ctx, from.location, from.rules())
+	l, err := fetch(ctx, from.location, *cmp.Or(r.Encoding, &from.Encoding), from.rules())
 	if err != nil {
 		return api.Import{}, api.Errorf(http.StatusConflict, "bad_list", "%v, so no channel is changed", err)
 	}
 	return s.changeSource(ctx, name, r.DryRun, func(p *plan) error {
-		if p.source.location != from.location {
+		if p.source.location != from.location || p.source.Encoding != from.Encoding {
 			return api.Changed("source " + name)
+		}
+		if err := p.source.setEncoding(r.Encoding); err != nil {
+			return err
 		}
 		p.force, p.byURL = r.Force, r.ByURL
 		return p.refresh(l)

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/base/problem"
+	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
 	"weir/internal/storage/records"
 	"weir/node/titles/channels"
@@ -173,7 +174,8 @@ func (s *Service) Restore(ctx context.Context, source string, names []string) (a
 	})
 }
 
-// Warnings returns what was wrong with the last refresh of each source, and which have moves that wait.
+// Warnings returns what was wrong with the last refresh of each source, which have moves that wait, and whose encoding is
+// a guess.
 func (s *Service) Warnings() (warnings problem.List) {
 	all := s.store.current.Load()
 	for _, name := range all.names() {
@@ -182,6 +184,9 @@ func (s *Service) Warnings() (warnings problem.List) {
 		}
 		if s.tallied(all)[name].moves > 0 {
 			warnings = append(warnings, problem.New(problem.SourceMovesWaiting, name, movesWarning(name)))
+		}
+		if guess := textfile.Guess(all.sources[name].Guess); guess.Line > 0 {
+			warnings = append(warnings, problem.Newf(problem.SourceEncodingGuessed, name, "source %s: %s", name, guessWarning(name, guess)))
 		}
 	}
 	return warnings

@@ -53,6 +53,8 @@ type source struct {
 
 	Headers map[string]string `json:"headers,omitempty"` // the operator's changes of the options behind URL; "" removes one
 
+	Encoding string `json:"encoding,omitempty"` // the operator's
+
 	// What the list said last.
 	Entries     int           `json:"entries,omitempty"` // in all groups
 	Allowed     int           `json:"allowed,omitempty"` // connections
@@ -62,6 +64,7 @@ type source struct {
 	Guides      []string      `json:"guides,omitempty"`
 	Dropped     []api.Dropped `json:"dropped,omitempty"`
 	Skipped     []api.Dropped `json:"skipped,omitempty"`
+	Guess       api.Guess     `json:"guess,omitzero"` // zero with an Encoding
 	Changed     time.Time     `json:"changed,omitzero"`
 	Problem     string        `json:"problem,omitempty"`
 	ProblemCode problem.Code  `json:"problem_code,omitempty"` // 1.1 stores none

@@ -40,6 +40,7 @@ func (p *plan) take(l list, entries []api.Entry, skipped []api.Imported) error {
 		}
 		p.source.Problem, p.source.ProblemCode, p.source.Entries = "", "", len(items)
 	}
+	p.noteGuess(l, items)
 	if err := p.checkDoubts(items); err != nil {
 		return err
 	}

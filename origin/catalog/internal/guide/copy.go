@@ -15,6 +15,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/format/textfile"
+	"weir/internal/protocol/api"
 	"weir/internal/storage/disk"
 )
 
@@ -31,6 +33,7 @@ type head struct {
 	Read       time.Time           `json:"read"`
 	Settings   string              `json:"settings"` // with which it was read
 	Wanted     map[string]bool     `json:"wanted"`   // then
+	Guess      api.Guess           `json:"guess,omitzero"`
 	Validators validators          `json:"validators,omitzero"`
 	Channels   map[string]*Channel `json:"channels"`
 	Stations   map[string]*Station `json:"stations"`
@@ -41,7 +44,7 @@ func save(ctx context.Context, name string, h head, r *reading) error {
 	if err := r.spool.Disk.Room(int(r.spool.Len()) * 3 / 2); err != nil {
 		return err
 	}
-	h.Channels, h.Stations = r.Channels, r.stations
+	h.Channels, h.Stations, h.Guess = r.Channels, r.stations, api.Guess(r.guess)
 	return disk.ReplaceBy(disk.OS(), name, func(to io.Writer) error { return writeCopy(ctx, to, h) })
 }
 
@@ -186,7 +189,7 @@ func restore(ctx context.Context, name string, disk Disk, whole bool) (h head, r
 				}
 			}
 			maps.DeleteFunc(h.Stations, func(_ string, s *Station) bool { return s == nil })
-			r.stations = h.Stations
+			r.stations, r.guess = h.Stations, textfile.Guess(h.Guess)
 			h.Channels, h.Stations = nil, nil
 			return err
 		case !whole:

@@ -17,7 +17,7 @@ func layerOf(t *testing.T, name, owners string, hour int, stations ...string) *l
 		text += fmt.Sprintf(`<channel id="%s"><display-name>%s</display-name><icon src="http://%s/"/></channel>
 			<programme channel="%[1]s" start="20300101%02[4]d00 +0000"><title>%[3]s:%[1]s</title></programme>`, id, title, name, hour)
 	}
-	r, err := read(t.Context(), strings.NewReader(text+"</tv>"), &w, Disk{})
+	r, err := read(t.Context(), strings.NewReader(text+"</tv>"), "", &w, Disk{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func wantsNews(sources ...string) Wants {
 func readNews(r io.Reader, languages ...string) (*reading, error) {
 	w := wantsNews()
 	w.Languages = languages
-	return read(context.Background(), r, &w, Disk{})
+	return read(context.Background(), r, "", &w, Disk{})
 }
 
 // allOf returns all programmes of a channel with their texts.
@@ -188,7 +188,7 @@ func TestBrokenFilesNameTheLine(t *testing.T) {
 	w := wantsNews()
 	w.Limit = 1 << 20
 	for _, text := range []string{zipped("<tv>" + strings.Repeat(" ", 2<<20)), file("UTF-8", strings.Repeat(item("202611252000", "", strings.Repeat("&", 8000)), 40))} {
-		if _, err := read(t.Context(), strings.NewReader(text), &w, Disk{}); err == nil || !strings.Contains(err.Error(), "1 MiB of catalog.guide_limit") {
+		if _, err := read(t.Context(), strings.NewReader(text), "", &w, Disk{}); err == nil || !strings.Contains(err.Error(), "1 MiB of catalog.guide_limit") {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -347,7 +347,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		w := wantsNews()
 		w.Limit = 4 << 20
-		g, err := read(context.Background(), strings.NewReader(text), &w, Disk{})
+		g, err := read(context.Background(), strings.NewReader(text), "", &w, Disk{})
 		if err != nil || g.Channels["news.example"] == nil {
 			return
 		}

@@ -10,11 +10,12 @@ import (
 // A Guide is the wanted part of all sources. It never changes.
 type Guide struct{ layers layers }
 
-// A Role says whose a source is, and how its times are corrected.
+// A Role says whose a source is, and how its times and its text are corrected.
 type Role struct {
-	Lists   []string // the partners' lists that name it
-	Foreign bool     // only those do, and not the operator
-	Shift   time.Duration
+	Lists    []string // the partners' lists that name it
+	Foreign  bool     // only those do, and not the operator
+	Shift    time.Duration
+	Encoding string // as for [textfile.Decode]
 }
 
 // operator is the owner of the sources in catalog.guide. No list has that name.

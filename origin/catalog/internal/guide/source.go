@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,12 +65,14 @@ func (s *source) problemCode() problem.Code {
 	return problem.EPGSourceFailing
 }
 
-// settings returns what decides about a reading, besides the channels.
-func (w *Wants) settings() string { return fmt.Sprint(w.Zone, w.Languages, w.Limit) }
+// settings returns what decides about the reading of a source, besides the channels.
+func (w *Wants) settings(source string) string {
+	return fmt.Sprint(w.Zone, w.Languages, w.Limit) + w.Roles[source].Encoding
+}
 
 // isOutdated reports whether the same text would give another EPG now.
 func (s *source) isOutdated(w *Wants) bool {
-	if s.good == nil || s.good.stations == nil || s.head.Settings != w.settings() {
+	if s.good == nil || s.good.stations == nil || s.head.Settings != w.settings(s.name) {
 		return true
 	}
 	switch now := (comparison{s.good, w.Revision}); {
@@ -112,19 +115,19 @@ func (s *source) refresh(ctx context.Context, w *Wants, disk Disk, downloads *sy
 		s.info, s.checked = nil, time.Now()
 		return nil, err
 	}
-	if s.info != nil && same(info, s.info) && s.tried == w.settings() && (time.Now().Before(s.retry) || s.retry.IsZero() && !s.isOutdated(w)) {
+	if s.info != nil && same(info, s.info) && s.tried == w.settings(s.name) && (time.Now().Before(s.retry) || s.retry.IsZero() && !s.isOutdated(w)) {
 		return nil, nil
 	}
 	var r *reading
 	f, err := os.Open(s.name)
 	if err == nil {
 		defer f.Close()
-		r, err = read(ctx, f, w, disk)
+		r, err = read(ctx, f, w.Roles[s.name].Encoding, w, disk)
 	}
 	if after, e := os.Stat(s.name); e == nil && !same(info, after) {
 		return nil, nil // it is being written
 	}
-	s.info, s.tried, s.checked, s.retry = info, w.settings(), time.Now(), time.Now().Add(retryFile)
+	s.info, s.tried, s.checked, s.retry = info, w.settings(s.name), time.Now(), time.Now().Add(retryFile)
 	return s.take(r, err, w)
 }
 
@@ -134,14 +137,14 @@ func same(a, b fs.FileInfo) bool {
 
 func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads *sync.WaitGroup) (r *reading, err error) {
 	readBody := func(body *Spool) (*reading, error) {
-		r, err := read(ctx, io.NewSectionReader(body, 0, body.Len()), w, disk)
+		r, err := read(ctx, io.NewSectionReader(body, 0, body.Len()), w.Roles[s.name].Encoding, w, disk)
 		return s.take(r, err, w)
 	}
 	outdated := s.isOutdated(w)
 	select {
 	case d := <-s.download:
 		s.cancel()
-		s.download, s.checked, err = nil, time.Now(), d.err
+		s.download, s.checked, s.tried, err = nil, time.Now(), w.settings(s.name), d.err
 		if err == nil && d.body != nil && (outdated || d.Sum != s.head.Validators.Sum) {
 			r, err = readBody(d.body)
 		}
@@ -159,7 +162,7 @@ func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads 
 	}
 	due := time.Since(s.checked) >= w.Every || outdated
 	if !s.retry.IsZero() {
-		due = !time.Now().Before(s.retry)
+		due = !time.Now().Before(s.retry) || s.tried != w.settings(s.name) // the operator may have mended it
 	}
 	switch {
 	case outdated && s.body != nil: // a new channel costs the provider nothing
@@ -183,6 +186,9 @@ func (s *source) refreshURL(ctx context.Context, w *Wants, disk Disk, downloads 
 // take makes the result of a reading the last good EPG, unless it is an error.
 func (s *source) take(r *reading, err error, w *Wants) (*reading, error) {
 	if err == nil && s.good != nil {
+		err = r.checkLetters(s.good)
+	}
+	if err == nil && s.good != nil {
 		err = r.keepPast(s.good, w.Channels, time.Now())
 	}
 	if err == nil {
@@ -192,11 +198,42 @@ func (s *source) take(r *reading, err error, w *Wants) (*reading, error) {
 		return nil, err
 	}
 	s.good, s.saved, s.failure, s.retry = r, 0, "", time.Time{}
-	s.head.Read, s.head.Settings, s.head.Wanted = time.Now(), w.settings(), map[string]bool{}
+	s.head.Read, s.head.Settings, s.head.Wanted = time.Now(), w.settings(s.name), map[string]bool{}
 	for key := range w.Channels {
 		s.head.Wanted[key] = true
 	}
 	return r, nil
+}
+
+// checkLetters refuses a reading whose encoding is another guess than that of old, if a title would get other letters.
+func (r *reading) checkLetters(old *reading) error {
+	if r.guess.Line == 0 || r.guess.Encoding == old.guess.Encoding {
+		return nil
+	}
+	check := func(was, now string) error {
+		if former := r.guess.Respells(was, now); former != "" {
+			return fmt.Errorf("%s, so %.80q, as read in %s, would become %.80q: give it the right one in catalog.guide_encodings", r.guess, was, former, now)
+		}
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.Channels)) {
+		c, was := r.Channels[key], old.Channels[key]
+		if was == nil {
+			continue
+		}
+		before, after := was.programmes(was.settled), c.programmes(c.settled)
+		if err := cmp.Or(check(was.Title, c.Title), Load(before), Load(after)); err != nil {
+			return err
+		}
+		for _, p := range after {
+			if i, found := slices.BinarySearchFunc(before, p, byStart); found {
+				if err := check(before[i].Title, p.Title); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // keepPast adds the programmes of old that began before now and before a channel's first in r. Most files begin

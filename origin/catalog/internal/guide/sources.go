@@ -54,6 +54,9 @@ type Status struct {
 
 	Lists []string // as in its [Role]
 	Shift api.Seconds
+
+	Encoding string    // likewise
+	Guess    api.Guess // about its last good EPG
 }
 
 // Sources follows XMLTV files and URLs, and has the last good EPG of each.
@@ -150,6 +153,9 @@ func (s *Sources) Refresh(ctx context.Context, w Wants) {
 			s.count(true)
 			s.merge()
 			s.log.Info("catalog.guide read", "file", from.shown, "channels", len(r.Channels), "took", time.Since(began).Round(time.Millisecond))
+			if r.guess.Line > 0 {
+				s.log.Warn("the encoding of catalog.guide is a guess", "file", from.shown, "error", r.guess.String())
+			}
 		}
 		if text := from.problem(); text != from.said {
 			from.said = text
@@ -242,7 +248,9 @@ func (s *Sources) publish(roles map[string]Role) {
 	for i, from := range s.all {
 		all[i] = Status{Source: from.shown, Checked: from.checked, Read: from.head.Read, Problem: from.said, ProblemCode: from.problemCode()}
 		all[i].Lists, all[i].Shift = roles[from.name].Lists, api.Seconds(roles[from.name].Shift)
+		all[i].Encoding = roles[from.name].Encoding
 		if r := from.good; r != nil {
+			all[i].Guess = api.Guess(r.guess)
 			all[i].Channels, all[i].Programmes, all[i].Ends = r.channels, r.programmes, r.ends
 		}
 	}

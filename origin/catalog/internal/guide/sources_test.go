@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -333,4 +334,37 @@ func TestASourceThatDoesNotFitIntoTheMemoryIsRefused(t *testing.T) {
 	r.has("next", "its 2 programmes need more")
 	r.write("a.xml", file("UTF-8", strings.Repeat(on(1, "same"), checkEvery)))
 	r.has("next", "reading on needs more")
+}
+
+// Release 1.2 guessed otherwise, and stored no guess. The operator decides before a title gets other letters.
+func TestAnotherGuessChangesNoProgrammeUnasked(t *testing.T) {
+	var text atomic.Value
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, text.Load()) }))
+	defer server.Close()
+	for _, isURL := range []bool{false, true} {
+		r := newRig(t)
+		publish := func(titles ...string) {
+			text.Store(file("UTF-8", on(1, titles[0]), on(2, titles[1])))
+			r.wants.Sources = []string{r.write("guide.xml", text.Load().(string))}
+			if isURL {
+				r.wants.Sources = []string{server.URL}
+			}
+			r.restart()
+		}
+		publish("Télé", "Žinios")
+		r.has("Télé Žinios", "")
+		publish("Télé", "\xdeinios") // Windows-1257, which the detector does not know
+		r.has("Télé Žinios", `so "Žinios", as read in windows-1257, would become`)
+		r.wants.Roles = map[string]Role{r.wants.Sources[0]: {Encoding: "windows-1257"}}
+		r.has("Télé Žinios", "")
+
+		r.wants.Roles = nil
+		publish("Télé", "Росси\xd1")
+		r.has("Télé Росси\ufffd", "")
+		r.restart()
+		r.has("Télé Росси\ufffd", "")
+		if got := r.Statuses()[0].Guess; got.Encoding != "utf-8" || got.Line == 0 {
+			t.Errorf("after a restart the guess is %+v", got)
+		}
+	}
 }

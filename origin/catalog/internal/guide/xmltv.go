@@ -33,6 +33,7 @@ type reading struct {
 	ids     map[string]bool // of all channels in the source, also those that were not wanted; nil: unknown
 	skipped int             // programmes that cannot be used, but for those of channels that are not wanted
 	why     error           // of the first of those
+	guess   textfile.Guess  // about its encoding
 
 	stations map[string]*Station // by [Key]; nil: an earlier release has read it
 	byCore   map[string][]alias  // as aliases returns it
@@ -91,18 +92,18 @@ type parser struct {
 	start, stop string
 }
 
-// read reads XMLTV, and keeps the channels that are wanted. Errors name the line.
-func read(ctx context.Context, r io.Reader, w *Wants, d Disk) (_ *reading, err error) {
+// read reads XMLTV, and keeps the channels that are wanted. The encoding may be "". Errors name the line.
+func read(ctx context.Context, r io.Reader, encoding string, w *Wants, d Disk) (_ *reading, err error) {
 	if r, err = unpacked(r); err != nil {
 		return nil, err
 	}
-	r, err = textfile.NewReader(&limited{ctx: ctx, r: r, limit: w.Limit})
+	text, err := textfile.NewReader(&limited{ctx: ctx, r: r, limit: w.Limit}, encoding)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, errCutShort
 	} else if err != nil {
 		return nil, err
 	}
-	p := &parser{reading: newReading(d), s: newScanner(r), wants: w, rankOf: ranks(w.Languages)}
+	p := &parser{reading: newReading(d), s: newScanner(text), wants: w, rankOf: ranks(w.Languages)}
 	p.ids, p.stations, p.names = map[string]bool{}, map[string]*Station{}, map[string][]string{}
 	if err := p.document(); err != nil {
 		return nil, fmt.Errorf("line %d: %w", p.s.line, err)
@@ -113,6 +114,7 @@ func read(ctx context.Context, r io.Reader, w *Wants, d Disk) (_ *reading, err e
 	for key, s := range p.stations {
 		s.Names = p.names[key]
 	}
+	p.guess = text.Guess()
 	return p.reading, p.settle()
 }
 

@@ -104,7 +104,8 @@ type drmSystem struct {
 // Read returns the keys of the server's response, in the order of the request. Their IDs may be the server's own.
 func (r *Request) Read(document []byte) ([]*media.Key, error) {
 	var resp response
-	d := xml.NewDecoder(bytes.NewReader(textfile.Decode(document, textfile.Options{})))
+	document, _ = textfile.Decode(document, textfile.Western) // all that is read of it is ASCII
+	d := xml.NewDecoder(bytes.NewReader(document))
 	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // it is UTF-8 by now
 	if d.Decode(&resp) != nil {
 		return nil, fmt.Errorf("key %s: the response is not a CPIX document", r.Keys[0].KeyID.UUID())

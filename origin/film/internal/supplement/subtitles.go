@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"regexp"
 	"slices"
@@ -15,6 +16,7 @@ import (
 
 	"weir/internal/base/abridge"
 	"weir/internal/format/language"
+	"weir/internal/format/textfile"
 	"weir/internal/format/timedtext"
 	"weir/internal/media/menu"
 	"weir/internal/protocol/api"
@@ -43,6 +45,7 @@ type track struct {
 	Unreadable int           `json:"unreadable,omitempty"`
 	Notes      string        `json:"notes,omitempty"` // of its reader, one a line
 
+	guess textfile.Guess // of a file that has just been read
 	from  string
 	own   *playlist.Rendition // nil: it is added
 	shift time.Duration       // how much later than in its file it is shown
@@ -152,15 +155,18 @@ func withID(id string) func(track) bool {
 	return func(t track) bool { return strings.EqualFold(t.ID, id) }
 }
 
-// convert returns the track for a file.
-func (s *State) convert(l language.Label, file []byte) (track, error) {
+// convert returns the track for a file, whose encoding may be "".
+func (s *State) convert(l language.Label, file []byte, encoding string) (track, error) {
 	shown, _ := s.tracks()
-	read, err := timedtext.Parse(file, l.Tag(), s.index.first.FrameRate)
+	read, err := timedtext.Parse(file, encoding, s.index.first.FrameRate)
 	if err != nil {
 		return track{}, err
 	}
+	if read.Guess.Line > 0 {
+		read.Notes = append(read.Notes, read.Guess.String()+": if letters are wrong, "+giveEncoding)
+	}
 	t := trackOf(read, s.media.Duration)
-	t.Label = l
+	t.Label, t.guess = l, read.Guess
 	size := len(t.Cues) + len(t.Leader)
 	all := size
 	for _, t := range slices.Concat(s.Sidecars.Subtitles, s.Operator.Subtitles) {
@@ -177,13 +183,50 @@ func (s *State) convert(l language.Label, file []byte) (track, error) {
 	return t, nil
 }
 
+const giveEncoding = "save the file as UTF-8, or add it by weir vod subtitles add with --encoding"
+
+// checkLetters refuses a track if it is one of an earlier layer with other letters, by another guess of its encoding.
+func (t track) checkLetters(was Layer) error {
+	if t.guess.Line == 0 || slices.ContainsFunc(was.Subtitles, t.equals) {
+		return nil
+	}
+	for _, before := range was.Subtitles {
+		if before.Label != t.Label {
+			continue
+		}
+		for old, now := range differentLines(before.Cues, t.Cues) {
+			if former := t.guess.Respells(old, now); former != "" {
+				return fmt.Errorf("%s, but the video keeps its subtitles that were read as %s: to change them, %s", t.guess, former, giveEncoding)
+			}
+		}
+	}
+	return nil
+}
+
+// differentLines returns the lines that differ between two texts, at the same places.
+func differentLines(a, b string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for line := range strings.SplitSeq(a, "\n") {
+			other, rest, _ := strings.Cut(b, "\n")
+			b = rest
+			if line != other && !yield(line, other) {
+				return
+			}
+		}
+	}
+}
+
 func parseLabel(words string) language.Label {
 	return language.ParseLabel(abridge.Text(words, maxLabel))
 }
 
-// AddSidecar adds subtitles that lie beside the video's file, and returns what the operator should know of them.
-func (s *State) AddSidecar(label string, file []byte) (notes []string, err error) {
-	t, err := s.convert(parseLabel(label), file)
+// AddSidecar adds subtitles that lie beside the video's file, and returns what the operator should know of them. was
+// has the sidecars that the video had before.
+func (s *State) AddSidecar(label string, file []byte, was Layer) (notes []string, err error) {
+	t, err := s.convert(parseLabel(label), file, "")
+	if err == nil {
+		err = t.checkLetters(was)
+	}
 	if err != nil || slices.ContainsFunc(s.Sidecars.Subtitles, t.equals) { // one text may lie there in two formats
 		return nil, err
 	}
@@ -231,7 +274,8 @@ func (s *State) KeepSidecars(was Layer) {
 var numbered = regexp.MustCompile(`\.[2-9]$|\.[1-9]\d$`)
 
 // Set adds the operator's subtitles, in place of those with that ID. An ID that the video lacks is read as a label.
-func (s *State) Set(id string, file []byte) error {
+// The file's encoding may be "".
+func (s *State) Set(id string, file []byte, encoding string) error {
 	shown, _ := s.tracks()
 	l, number := parseLabel(id), numbered.FindString(id)
 	if i := slices.IndexFunc(shown, withID(id)); i >= 0 {
@@ -247,7 +291,7 @@ func (s *State) Set(id string, file []byte) error {
 		}
 	}
 	s.dropOperators(id)
-	t, err := s.convert(l, file)
+	t, err := s.convert(l, file, encoding)
 	t.ID = id
 	s.Operator.Subtitles = append(s.Operator.Subtitles, t)
 	return err

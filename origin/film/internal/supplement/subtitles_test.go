@@ -47,7 +47,7 @@ func TestSubtitlesOfTheLastReleaseAreShiftedAndStayRemoved(t *testing.T) {
 	shows(1)
 	s.Sidecars = Layer{}
 	for _, label := range []string{"de", "fr"} {
-		if _, err := s.AddSidecar(label, []byte(file)); err != nil {
+		if _, err := s.AddSidecar(label, []byte(file), Layer{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -18,7 +18,8 @@ import (
 
 // AsText returns a name as composed UTF-8. Older systems wrote Windows-1252, and macOS decomposes accents.
 func AsText(s string) string {
-	return norm.NFC.String(string(textfile.Decode([]byte(s), textfile.Western)))
+	text, _ := textfile.Decode([]byte(s), textfile.Western) // nothing is guessed
+	return norm.NFC.String(string(text))
 }
 
 // folded returns what two spellings of a title have in common.

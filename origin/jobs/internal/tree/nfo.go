@@ -45,6 +45,8 @@ type NFO struct {
 		Type  string `xml:"type,attr"`
 		Value string `xml:",chardata"`
 	} `xml:"uniqueid"`
+
+	Guess textfile.Guess `xml:"-"` // about the file's encoding
 }
 
 var nfoRoot = regexp.MustCompile(`<(?:movie|tvshow|episodedetails|musicvideo)[\s>/]`)
@@ -52,12 +54,13 @@ var nfoRoot = regexp.MustCompile(`<(?:movie|tvshow|episodedetails|musicvideo)[\s
 // ParseNFO reads a file. One that only has a link, as Kodi allows, says nothing: weir requests no details from elsewhere.
 // A file with several episodes has an element for each.
 func ParseNFO(data []byte) (n NFO, err error) {
+	data, guess := textfile.Decode(data, "")
 	text := strings.Map(func(r rune) rune {
 		if r < ' ' && r != '\n' { // XML forbids most of them
 			return ' '
 		}
 		return r
-	}, norm.NFC.String(string(textfile.Decode(data, textfile.Options{}))))
+	}, norm.NFC.String(string(data)))
 	m := nfoRoot.FindStringIndex(text)
 	if m == nil && strings.Contains(text, "://") && !strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return n, nil
@@ -77,6 +80,7 @@ func ParseNFO(data []byte) (n NFO, err error) {
 		text = text[m[0]+int(d.InputOffset()):]
 		if first {
 			n = next
+			n.Guess = guess
 		} else if next.Title != n.Title && len(n.Title) < 200 {
 			n.Title, n.Plot = n.Title+" / "+next.Title, n.Plot+"\n\n"+next.Plot
 		}

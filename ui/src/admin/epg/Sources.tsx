@@ -1,7 +1,7 @@
-import { api, Badge, Card, Empty, format, href, Note, now, type Schema, Table, usePoll } from "../ui";
+import { api, Badge, Card, Empty, format, guessText, href, Note, now, type Schema, Table, usePoll } from "../ui";
 
 function State({ of: s }: { of: Schema<"GuideSource"> }) {
-  if (s.problem) return <Badge tone="warn">needs attention</Badge>;
+  if (s.problem || s.guess) return <Badge tone="warn">needs attention</Badge>;
   if (s.ends && Date.parse(s.ends) < now()) return <Badge tone="warn">has ended</Badge>;
   return s.checked ? <Badge tone="good">up to date</Badge> : <Badge>loading</Badge>;
 }
@@ -22,6 +22,15 @@ export function Sources() {
             </Note>
           ),
       )}
+      {rows?.map(
+        (s) =>
+          s.guess && (
+            <Note key={s.index} tone="warn">
+              {s.source}: {guessText(s.guess)} Check the titles, and confirm or correct that in{" "}
+              <a href={href(["settings"], { q: "Text encodings" })}>Text encodings</a>.
+            </Note>
+          ),
+      )}
       <Table
         label="sources"
         rows={rows}
@@ -39,6 +48,7 @@ export function Sources() {
             title: "Shift",
             cell: (s) => (s.shift ? `${s.shift > 0 ? "+" : "−"}${format.length(Math.abs(s.shift))}` : "–"),
           },
+          { title: "Encoding", cell: (s) => s.encoding ?? s.guess?.encoding ?? "–" },
           { title: "State", cell: (s) => <State of={s} /> },
           { title: "Checked", cell: (s) => format.ago(s.checked) },
           { title: "Changed", cell: (s) => format.ago(s.read) },
@@ -49,8 +59,9 @@ export function Sources() {
       />
       {!!rows?.length && (
         <p class="dim">
-          You change these sources and their shifts in <a href={href(["settings"], { q: "EPG" })}>Settings</a>. A
-          partner's channel takes its own list's EPG first. Otherwise a later source fills the gaps of the earlier ones.
+          You change these sources, their shifts and their encodings in{" "}
+          <a href={href(["settings"], { q: "EPG" })}>Settings</a>. A partner's channel takes its own list's EPG first.
+          Otherwise a later source fills the gaps of the earlier ones.
         </p>
       )}
     </Card>

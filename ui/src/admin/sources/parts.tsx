@@ -1,6 +1,6 @@
 // What the import and the view of a source share.
 import { useState } from "preact/hooks";
-import { ApiError, Field, format, type Schema } from "../ui";
+import { ApiError, EncodingField, Field, format, type Schema } from "../ui";
 
 export type Source = Schema<"Source">;
 
@@ -33,19 +33,21 @@ export function ListFields({ initial = "file" }: { initial?: string }) {
           <Field label="Password" name="password" type="password" autocomplete="new-password" required />
         </>
       )}
+      {kind !== "text" && <EncodingField />}
     </div>
   );
 }
 
 export async function listOf(value: (name: string) => string, data: FormData): Promise<Schema<"ImportRequest">> {
   const given = data.get("list");
-  if (given === null) return { url: value("url"), username: value("username"), password: value("password") };
+  const encoding = value("encoding") || undefined;
+  if (given === null) return { url: value("url"), username: value("username"), password: value("password"), encoding };
   const list = new Blob([given]);
   const refusal = (error: string) => new ApiError(error, 400, "bad_request", [{ field: "list", error }]);
   if (!list.size) throw refusal("It is empty.");
   if (list.size > maxList)
     throw refusal("It has more than 23 MiB. Give its URL, or use the command weir channel import.");
-  return { list: await base64(list), from: given instanceof File ? given.name : undefined };
+  return { list: await base64(list), from: given instanceof File ? given.name : undefined, encoding };
 }
 
 export const ForceField = () => (

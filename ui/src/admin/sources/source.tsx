@@ -11,10 +11,12 @@ import {
   ChangeButton,
   type Edit,
   EditAction,
+  EncodingField,
   Facts,
   Field,
   format,
   go,
+  guessText,
   href,
   Loaded,
   linesIn,
@@ -92,6 +94,11 @@ async function decideAll(name: string, decision: Decision) {
   return decide(name, decision, waiting);
 }
 
+async function confirmGuess({ name, guess, version }: Source) {
+  await api.PATCH("/api/v1/sources/{name}", { ...at(name), body: { encoding: guess?.encoding, version } });
+  return "The encoding is saved.";
+}
+
 const grouping = (groups?: string[], packages?: string[]) =>
   `${groups?.join(", ") ?? "no group"} (packages: ${packages?.join(", ") ?? "none"})`;
 
@@ -122,6 +129,12 @@ export function SourceView({ name }: { name: string }) {
               </Note>
             )}
             {doubts}
+            {s.guess && (
+              <Note tone="warn">
+                {guessText(s.guess)} If letters are wrong, give the list its “Encoding” under “Edit”.{" "}
+                <ChangeButton onClick={() => confirmGuess(s)}>The letters are right</ChangeButton>
+              </Note>
+            )}
             {!!s.moves && (
               <Note tone="warn">
                 The list has moved {format.plural(s.moves, "channel")} to groups of other packages. Their groups stay
@@ -142,6 +155,7 @@ export function SourceView({ name }: { name: string }) {
                   Groups: s.groups?.join(", ") ?? "all",
                   Connections: s.connections || "any number",
                   EPG: s.epg ? (s.guides?.join(", ") ?? "none") : "not used",
+                  Encoding: s.encoding,
                 }}
               />
               <Dropped all={s.skipped} title="Entries that weir cannot play" />
@@ -193,6 +207,7 @@ const fieldsOf = (s: Source) => ({
   connections: s.connections,
   groups: s.groups?.join("\n"),
   epg: s.epg,
+  encoding: s.encoding,
   headers: headersText(s.headers),
   allow_private: s.allow_private,
   follow_groups: s.follow_groups,
@@ -206,6 +221,7 @@ async function save({ base, value, touched, number, flag }: Edit<Source>) {
     connections: number("connections"),
     groups: ifTouched("groups", linesIn(value("groups"))),
     epg: flag("epg"),
+    encoding: ifTouched("encoding", value("encoding")),
     headers: headersOf(value("headers"), base.headers),
     allow_private: flag("allow_private"),
     follow_groups: flag("follow_groups"),
@@ -213,7 +229,7 @@ async function save({ base, value, touched, number, flag }: Edit<Source>) {
     version: base.version,
   };
   await api.PATCH("/api/v1/sources/{name}", { ...at(base.name), body: change });
-  return "The source is saved.";
+  return `The source is saved.${touched.includes("encoding") ? " The encoding applies from its next refresh." : ""}`;
 }
 
 function Change({ source }: { source: Source }) {
@@ -252,6 +268,7 @@ function Change({ source }: { source: Source }) {
         hint="A refresh adds channels of these groups, one on each line, or else of all. A * stands for any text."
       />
       <Field label="Use the EPG that the list names" name="epg" type="checkbox" />
+      <EncodingField />
       <HeadersField />
       <TrustFields />
     </EditAction>

@@ -19,6 +19,7 @@ export { base64 } from "./base64";
 export * from "./dialog";
 export { download } from "./download";
 export * from "./edit";
+export * from "./encoding";
 export * from "./form";
 export * as format from "./format";
 export { ImageField, Picture } from "./image";

@@ -20,6 +20,11 @@ const phrases: Rule[] = [
   [/(weir source set NAME )?--allow-private/g, "“Allow private addresses”"],
   [/weir source set NAME --no-epg/g, "turning off “Use the EPG that the list names”"],
   [/weir source set \S+ --connections/g, "“Connections” under “Partner lists”"],
+  [/weir source set \S+ --encoding/g, "“Encoding” under “Partner lists”"],
+  // Text encodings
+  [/add it by weir vod subtitles add with --encoding/g, "upload it with its “Encoding” in the video's view"],
+  [/--encoding/g, "“Encoding”"],
+  [/ in catalog\.guide_encodings/g, " in “Text encodings” under “Settings”"],
   // Channels and videos
   [/weir channel add \S+ --input URL/g, "“Add a channel”"],
   [/weir channel set \S+ start=TIME/g, "“Start” in the channel's “Settings”"],

@@ -6,6 +6,7 @@ import {
   Badge,
   Card,
   ChangeButton,
+  EncodingField,
   Field,
   forgetPicture,
   type Schema,
@@ -25,8 +26,13 @@ const sources = { video: "The video's file", sidecar: "A file beside it", operat
 const formats = ".srt,.ass,.ssa,.vtt,.sub,.sbv,.smi,.sami,.ttml,.dfxp,.stl,.xml,.mpl,.txt";
 
 function SubtitleFile() {
-  const hint = "SRT, ASS, WebVTT or another text format, in any common encoding.";
-  return <Field label="File" name="file" type="file" accept={formats} required hint={hint} />;
+  const hint = "SRT, ASS, WebVTT or another text format.";
+  return (
+    <>
+      <Field label="File" name="file" type="file" accept={formats} required hint={hint} />
+      <EncodingField />
+    </>
+  );
 }
 
 export function SubtitlesCard({ name }: { name: string }) {
@@ -36,7 +42,8 @@ export function SubtitlesCard({ name }: { name: string }) {
     10000,
   );
   const put = async (id: string, form: FormData) => {
-    await api.PUT("/api/v1/vod/{name}/subtitles/{id}", { params: { path: { name, id } }, ...fileOf(form) });
+    const query = { encoding: String(form.get("encoding")).trim() || undefined };
+    await api.PUT("/api/v1/vod/{name}/subtitles/{id}", { params: { path: { name, id }, query }, ...fileOf(form) });
     return "The subtitles are saved.";
   };
   const shift = async (id: string, to: number) => {
