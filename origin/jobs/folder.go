@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/problem"
 	"weir/internal/protocol/api"
+	"weir/internal/storage/disk"
 	"weir/origin/film"
 	"weir/origin/jobs/internal/tree"
 )
@@ -113,11 +113,15 @@ func (w *watcher) pause(read time.Duration) time.Duration {
 	return max(min(least, usualPause), min(10*read, 10*time.Minute))
 }
 
+func (w *watcher) ledgerFile() *disk.StateFile[map[string]taken] {
+	return stateFile[map[string]taken](w.q, ledgerFiles[w.kind])
+}
+
 // load reads the ledger.
 func (w *watcher) load() {
-	name := w.q.dir(ledgerFiles[w.kind])
-	if err := readJSON(name, &w.ledger); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.q.o.Log.Error("the list of watched files that were taken cannot be read: their videos stay", "file", name, "error", err)
+	file := w.ledgerFile()
+	if _, err := file.Load(&w.ledger); err != nil {
+		w.q.o.Log.Error("the list of watched files that were taken cannot be read: their videos stay", "file", file.Name, "error", err)
 	}
 	w.seen = map[string]*sighting{}
 	if w.ledger == nil {
@@ -218,7 +222,7 @@ func (w *watcher) scan(ctx context.Context) (read time.Duration, _ error) {
 	w.said = s.problems
 	s.publish(began)
 	if w.dirty {
-		if err := errors.Join(w.q.o.Room.FS.MkdirAll(w.q.o.Dir), writeJSON(w.q.o.Room.FS, w.q.dir(ledgerFiles[w.kind]), w.ledger)); err != nil {
+		if err := errors.Join(w.q.o.Room.FS.MkdirAll(w.q.o.Dir), w.ledgerFile().Save(w.ledger)); err != nil {
 			return read, fmt.Errorf("note which files were taken: %w", err)
 		}
 		w.dirty = false

@@ -243,7 +243,7 @@ func TestAnUpgradeLeavesTheFilmsOfTheWatchedFolder(t *testing.T) {
 		time.Sleep(later)
 		r.stop()
 		r.shelf.set(func() { clear(r.shelf.beside) })
-		r.must(writeJSON(disk.OS(), r.dir(ledgerFiles[watchFolder]), map[string]taken{
+		r.must(stateFile[map[string]taken](r.Queue, ledgerFiles[watchFolder]).Save(map[string]taken{
 			"Show.S01E02.Two.mkv": {Fingerprint: r.jobs["show-s01e02-two"].Fingerprint, Film: "show-s01e02-two", Version: "A"}}))
 		r.start()
 		time.Sleep(later)

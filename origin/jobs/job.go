@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -158,7 +157,7 @@ func (q *Queue) source(r *record) string {
 	return filepath.Join(q.dir(r.ID), "source")
 }
 
-func (q *Queue) save(r record) error { return writeJSON(q.o.Room.FS, q.dir(r.ID)+recordSuffix, r) }
+func (q *Queue) save(r record) error { return stateFile[record](q, r.ID+recordSuffix).Save(r) }
 
 // update changes a job's record, on disk first.
 func (q *Queue) update(j *job, change func(*record)) error {
@@ -268,7 +267,7 @@ func (q *Queue) load() error {
 			continue
 		}
 		var r record
-		err := readJSON(q.dir(e.Name()), &r)
+		_, err := stateFile[record](q, e.Name()).Load(&r)
 		if err == nil && (r.ID != id || !strings.HasPrefix(id, r.Film+".")) {
 			err = errors.New("it is the record of another job")
 		}
@@ -293,19 +292,7 @@ func (q *Queue) load() error {
 	return nil
 }
 
-// writeJSON replaces a file, durably and whole or not at all.
-func writeJSON(fsys disk.FS, name string, v any) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return disk.Replace(fsys, name, text)
-}
-
-func readJSON(name string, v any) error {
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, v)
+// stateFile returns the file at a path within the queue's directory.
+func stateFile[T any](q *Queue, path ...string) *disk.StateFile[T] {
+	return &disk.StateFile[T]{FS: q.o.Room.FS, Name: q.dir(filepath.Join(path...))}
 }

@@ -143,7 +143,8 @@ func TestAnUploadIsRecordedWhileItArrives(t *testing.T) {
 		_, _ = to.Write([]byte("abc"))
 		synctest.Wait()
 		var saved record
-		r.must(readJSON(r.dir(j.ID)+recordSuffix, &saved))
+		_, unread := stateFile[record](r.Queue, j.ID+recordSuffix).Load(&saved)
+		r.must(unread)
 		if saved.Received != 3 {
 			t.Errorf("%+v", saved)
 		}

@@ -139,8 +139,8 @@ func (a attempt) stepOptions(step api.JobState) transcode.Options {
 
 // plan returns the plan that the job had before a restart, or makes one.
 func (a attempt) plan(ctx context.Context) (plan *transcode.Plan, err error) {
-	name := filepath.Join(a.q.dir(a.r.ID), "plan.json")
-	if readJSON(name, &plan) == nil && plan != nil {
+	file := stateFile[*transcode.Plan](a.q, a.r.ID, "plan.json")
+	if _, err := file.Load(&plan); err == nil && plan != nil {
 		return plan, nil
 	}
 	err = twice(ctx, func() error {
@@ -151,7 +151,7 @@ func (a attempt) plan(ctx context.Context) (plan *transcode.Plan, err error) {
 		return nil, err
 	}
 	plan.Title = cmp.Or(a.r.Title, plan.Title)
-	if err := writeJSON(a.q.o.Room.FS, name, plan); err != nil {
+	if err := file.Save(plan); err != nil {
 		return nil, fmt.Errorf("%s: write its plan: %w", a.r.File, err)
 	}
 	return plan, nil

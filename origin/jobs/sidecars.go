@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -184,7 +183,7 @@ func (q *Queue) saveSidecars(id string, s sidecars) error {
 	if err := q.o.Room.check(2 * int64(size)); err != nil {
 		return err
 	}
-	return writeJSON(q.o.Room.FS, filepath.Join(q.dir(id), sidecarsFile), s)
+	return stateFile[sidecars](q, id, sidecarsFile).Save(s)
 }
 
 // sidecarsOf returns the sidecars that a job was given.
@@ -192,7 +191,7 @@ func (q *Queue) sidecarsOf(r *record) (s sidecars, err error) {
 	if r.Fingerprint != "" {
 		s.Source = provenance{key: r.Key, fingerprint: r.Fingerprint}.String()
 	}
-	if err := readJSON(filepath.Join(q.dir(r.ID), sidecarsFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if _, err := stateFile[sidecars](q, r.ID, sidecarsFile).Load(&s); err != nil {
 		return s, fmt.Errorf("read its sidecars: %w", err)
 	}
 	s.Adding = r.Library == "" // only a library says all there is of a video
