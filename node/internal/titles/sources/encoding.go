@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"weir/internal/format/textfile"
 	"weir/internal/protocol/api"
+	"weir/node/titles/iptv"
 )
 
 // hasEncoding is the refusal of a list that was read by a guess before its source was known.
@@ -82,3 +84,45 @@ func (p *plan) doubtRespelled(guess textfile.Guess, items []item) {
 
 // textsOf returns the texts of an entry that viewers read.
 func textsOf(e api.Entry) []string { return append([]string{e.Title}, e.Tags...) }
+
+// damage is what a byte becomes that its encoding does not allow.
+const damage = "\uFFFD"
+
+// mendTitles gives an entry and the channel on its URL the same title if one of theirs is the other with damaged bytes.
+// Such an entry would otherwise be in doubt, and hold up the whole list.
+func mendTitles(entries []api.Entry, channels map[string]api.Entry) {
+	isDamaged := func(e api.Entry) bool { return strings.Contains(e.Title, damage) }
+	if !slices.ContainsFunc(entries, isDamaged) && !slices.ContainsFunc(slices.Collect(maps.Values(channels)), isDamaged) {
+		return
+	}
+	byURL := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(channels)) {
+		byURL[iptv.Marks(channels[name])[0]] = name
+	}
+	for i, e := range entries {
+		name, isKnown := byURL[iptv.Marks(e)[0]]
+		switch c := channels[name]; {
+		case !isKnown:
+		case isDamageOf(e.Title, c.Title):
+			entries[i].Title = c.Title
+		case isDamageOf(c.Title, e.Title):
+			c.Title = e.Title
+			channels[name] = c
+		}
+	}
+}
+
+// isDamageOf reports whether a title is a whole one that has lost characters where it has damage.
+func isDamageOf(title, whole string) bool {
+	pieces := strings.Split(title, damage)
+	if len(pieces) == 1 || strings.Contains(whole, damage) {
+		return false
+	}
+	rest, ok := strings.CutPrefix(whole, pieces[0])
+	for _, piece := range pieces[1 : len(pieces)-1] {
+		if ok {
+			_, rest, ok = strings.Cut(rest, piece)
+		}
+	}
+	return ok && strings.HasSuffix(rest, pieces[len(pieces)-1])
+}

@@ -88,13 +88,26 @@ func TestAnotherGuessChangesNoTitleUnasked(t *testing.T) {
 	}
 }
 
-// A list with a damaged byte is taken, although the partner has changed another title at the same time.
-func TestADamagedByteHoldsUpNoList(t *testing.T) {
+// A list with damaged bytes is taken with the partner's other changes. Viewers keep the whole titles, or get them later.
+func TestDamagedBytesHoldUpNoList(t *testing.T) {
 	r := newRig(t)
-	r.addPartner(t, m3u("Россия h/1 tvg-id=a", "Матч h/2 tvg-id=b")).list.Store(m3u("Росси\xd1 h/1 tvg-id=a", "Спорт h/2 tvg-id=b"))
-	out, err := r.Refresh(t.Context(), "partner", api.RefreshRequest{})
-	r.ok(err)
-	r.is([]any{out.Entries[0].Title, out.Entries[1].Title, out.Source.Guess}, "[Росси\ufffd Спорт {utf-8 1}]")
+	whole := m3u("Россия h/1", "Télé h/2", "Ёж h/3", "Спорт h/4 tvg-id=b")
+	damaged := m3u("Ро\xffсия h/1", "T\xc3lé h/2", "\xd0ж h/3", "Матч h/4 tvg-id=b")
+	partner := r.addPartner(t, damaged)
+	f := func(list, want string) {
+		t.Helper()
+		partner.list.Store(list)
+		out, err := r.Refresh(t.Context(), "partner", api.RefreshRequest{})
+		r.ok(err)
+		var titles []string
+		for _, e := range out.Entries {
+			titles = append(titles, r.listing(e.Channel).Title)
+		}
+		r.is([]any{titles, out.Source.Guess}, want)
+	}
+	f(whole, "[[Россия Télé Ёж Спорт] { 0}]")
+	f(damaged, "[[Россия Télé Ёж Матч] {utf-8 1}]")
+	f(m3u("Россия h/1", "Télé h/2", "Ёж h/3", "Пя\xffница h/4 tvg-id=b"), "[[Россия Télé Ёж Пя\ufffdница] {utf-8 7}]")
 }
 
 // An Xtream server sends all its streams on one line, and its database may have names in two encodings.

@@ -142,6 +142,7 @@ func (p *plan) match(entries []api.Entry, complete bool) []item {
 		}
 	}
 	known := p.known()
+	mendTitles(entries, known.Own)
 	known.Loose, known.Excerpt = p.loose(entries, owned), !complete
 	known.Taken = func(name string) bool { return reserved[name] || p.channels.IsTaken(name) }
 	p.matches = iptv.Match(entries, p.source.Prefix, known)
