@@ -34,6 +34,9 @@ const (
 // with commas between them.
 const TiersKey = "WEIR_TEST_TIERS"
 
+// InputsPrefix begins the value of -skip by which the runner adds a checksum to the key of Go's cache. It skips no test.
+const InputsPrefix = "inputs-"
+
 // The reasons for which this package skips a test. The runner takes any other skip for a failure.
 const (
 	SkipLong        = "tier: runs without -short"

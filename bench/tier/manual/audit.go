@@ -102,7 +102,7 @@ func audit(run func() int) (code int, err error) {
 	}
 	flag.Parse()
 	code = run()
-	if code != 0 || testing.Short() || hasFlag("test.list") {
+	if code != 0 || testing.Short() || flagValue("test.list") != "" {
 		return code, nil
 	}
 	noted, err := os.ReadFile(ledger.Name())
@@ -111,7 +111,7 @@ func audit(run func() int) (code int, err error) {
 	}
 	// For the docs tier the runner selects every test that runs a block.
 	docs := slices.Contains(strings.Split(os.Getenv(tier.TiersKey), ","), string(tier.Docs))
-	whole := docs || !hasFlag("test.run") && !hasFlag("test.skip")
+	whole := docs || selectsAll(flagValue("test.run"), flagValue("test.skip"))
 	ran := strings.Fields(string(noted))
 	for _, b := range owed[here] {
 		if !slices.Contains(ran, b.String()) && (whole || strings.Contains(string(noted), b.Page+":")) {
@@ -125,7 +125,12 @@ func audit(run func() int) (code int, err error) {
 	return code, nil
 }
 
-func hasFlag(name string) bool { return flag.Lookup(name).Value.String() != "" }
+// selectsAll reports whether these values of -run and -skip leave out no test.
+func selectsAll(run, skip string) bool {
+	return run == "" && (skip == "" || strings.HasPrefix(skip, tier.InputsPrefix))
+}
+
+func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 
 // packageDir returns the working directory, from the root of the repository.
 func packageDir() (string, error) {
