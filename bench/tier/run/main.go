@@ -36,7 +36,17 @@ const commands = "short, race, tiers, ffmpeg, timing, all, release, periodic"
 func main() {
 	only := flag.String("run", "", "run only the tests whose names match this regular expression")
 	flag.Parse()
-	os.Exit(tier.WithBinary(func(weir string) int { return exitCode(run(weir, *only, flag.Args())) }))
+	// The inputs are read before weir is built. Else a file that is saved during the build would pass as tested.
+	var in *inputs
+	// A binary that the user has named is not built from the checkout.
+	if slices.Contains([]string{"short", "race", "tiers"}, flag.Arg(0)) && os.Getenv(tier.BinaryKey) == "" {
+		var err error
+		in, err = readInputs()
+		if err != nil {
+			os.Exit(exitCode(err))
+		}
+	}
+	os.Exit(tier.WithBinary(func(weir string) int { return exitCode(run(weir, in, *only, flag.Args())) }))
 }
 
 func exitCode(err error) int {
@@ -47,7 +57,7 @@ func exitCode(err error) int {
 	return 0
 }
 
-func run(weir, only string, args []string) error {
+func run(weir string, in *inputs, only string, args []string) error {
 	if len(args) == 0 {
 		return errors.New("name what to run: " + commands)
 	}
@@ -62,14 +72,7 @@ func run(weir, only string, args []string) error {
 	// Ctrl-C reaches go test by itself. The runner stays to remove its files.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	r := &runner{interrupted: ctx.Done(), all: all, report: newReport(os.Stdout), weir: weir}
-	// A binary that the user has named is not built from the checkout.
-	if slices.Contains([]string{"short", "race", "tiers"}, args[0]) && os.Getenv(tier.BinaryKey) == "" {
-		r.inputs, err = readInputs()
-		if err != nil {
-			return err
-		}
-	}
+	r := &runner{interrupted: ctx.Done(), all: all, report: newReport(os.Stdout), weir: weir, inputs: in}
 	tests := all.where(func(t test) bool { return pattern.MatchString(t.name) })
 
 	switch args[0] {
