@@ -8,8 +8,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
+
+	"weir/bench/tier"
 )
 
 // inputs are checksums of what tests depend on unseen by Go's cache. That knows a test's code, and the files and
@@ -53,13 +55,20 @@ func (in *inputs) path() string {
 	return "PATH=" + os.Getenv("PATH") + string(os.PathListSeparator) + filepath.Join(os.DevNull, in.tools)
 }
 
-// suiteFlag returns a flag that skips no test, but is part of the key of a suite's result. So any change runs the suite
-// again. Go does not see what a suite reads in TestMain or in its namespaces, such as the variables in env.
-func (in *inputs) suiteFlag(env []string) string {
-	users := slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "WEIR_") })
+// unseenVariable matches the user's variables that tests obey, and that Go may not see them read: it notes nothing before
+// the first test starts, and nothing that the runtime reads.
+var unseenVariable = regexp.MustCompile(`^(WEIR_\w+|RAPID_\w+|TZ|GOMAXPROCS|GOGC|GOMEMLIMIT)=`)
+
+// keyFlag returns a flag that skips no test, but makes those variables and more inputs part of the key of a result.
+func keyFlag(more ...any) string {
+	users := slices.DeleteFunc(os.Environ(), func(v string) bool { return !unseenVariable.MatchString(v) })
 	slices.Sort(users)
-	return fmt.Sprintf("-skip=inputs-%x", sha256.Sum256(fmt.Append(nil, in.checkout, env, users)))
+	return fmt.Sprintf("-skip=%s%x", tier.InputsPrefix, sha256.Sum256(fmt.Append(nil, users, more)))
 }
+
+// suiteFlag returns the keyFlag by which any change runs a suite again. Go does not see what a suite reads in TestMain or
+// in its namespaces, such as the variables in env.
+func (in *inputs) suiteFlag(env []string) string { return keyFlag(in.checkout, env) }
 
 // eachFile visits the files of a checkout, without what is installed there or left by tests.
 func eachFile(repository fs.FS, visit func(file string) error) error {

@@ -51,8 +51,12 @@ func TestAChangeRunsWhatDependsOnIt(t *testing.T) {
 	f("page.ts", "TestEncodes", "TestEndToEnd")
 	f("script", "TestEncodes", "TestEndToEnd")
 	f(tools+"/ffmpeg", "TestEncodes", "TestEndToEnd")
-	t.Setenv("WEIR_SCREENSHOTS", "1")
-	f("", "TestEndToEnd")
+	for _, variable := range []string{"WEIR_SCREENSHOTS", "RAPID_SEED"} {
+		t.Setenv(variable, "7"+os.Getenv(variable))
+		f("", "TestComputes", "TestEncodes", "TestEndToEnd")
+	}
+	t.Setenv("UNREAD", "1")
+	f("")
 }
 
 // make release trusts no earlier run.

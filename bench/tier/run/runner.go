@@ -173,6 +173,7 @@ func (r *runner) goTest(c call, dirs []string, flags ...string) {
 	case slices.ContainsFunc(dirs, isSuite):
 		args = append(args, r.inputs.suiteFlag(env))
 	default:
+		args = append(args, keyFlag())
 		env = append(env, r.inputs.path())
 	}
 	if c.nice {
