@@ -28,8 +28,7 @@ function useEncryption({ kind, name = "" }: Subject) {
     const encryption = value("encryption") as Scheme | "";
     const request = encryption
       ? api.PUT(path, { params, body: { encryption, version } })
-      : // An origin of 1.1 ignores this version.
-        api.DELETE(path, { params: { ...params, query: { version } } });
+      : api.DELETE(path, { params: { ...params, query: { version } } });
     return `The encryption is now ${(await body(request)).encryption}.`;
   }
   const effects = ({ base, text }: Edit<Encryption>) => [
