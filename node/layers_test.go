@@ -256,10 +256,9 @@ func TestEdgesFollowTheOriginsThatTheyTrust(t *testing.T) {
 
 	d.set(first, `"player.latency": "steady", "xtream.serve": true, "public": true`)
 	d.await(own, "/debug/config", "latency: steady")
-	d.await(open, "/debug/config", "latency: steady")
-	d.await(open, "/-/ready", "ignores the setting xtream.serve")
-	d.await(foreign, "/-/ready", "cannot prove")
-	if d.shows(foreign, "/debug/config", "latency: steady") || d.shows(open, "/debug/config", "Europe/Oslo") {
+	d.await(open, "/-/ready", "cannot prove that it is an edge")
+	d.await(foreign, "/-/ready", "cannot prove that it is an edge")
+	if d.shows(foreign, "/debug/config", "latency: steady") || d.shows(open, "/debug/config", "latency: steady") {
 		t.Error("an edge has taken what it cannot trust")
 	}
 	if d.shows(own, "/debug/config", "Europe/Oslo") {
@@ -274,6 +273,24 @@ func TestEdgesFollowTheOriginsThatTheyTrust(t *testing.T) {
 	d.await(own, "/-/ready", "its origins have older ones")
 	if !d.shows(own, "/debug/config", "latency: steady") {
 		t.Error("the edge has not kept its copy")
+	}
+}
+
+// An origin without secrets takes a client on its own machine for an edge.
+func TestAnOpenEdgeFollowsTheHarmlessSettingsOfAnOpenOrigin(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	d := newConfigDir(t)
+	origin := d.origin("origin", "access: {mode: open}")
+	pushClip(t, origin.Addrs().Ingest, pairKey, "news")
+	edge := d.edge("edge", origin.Addrs().Viewers, "")
+	awaitText(t, edge.Addrs().Viewers, "/live/news/index.m3u8", "#EXTM3U")
+
+	d.set(origin, `"player.latency": "steady", "xtream.serve": true`)
+	d.await(edge, "/debug/config", "latency: steady")
+	d.await(edge, "/-/ready", "ignores the setting xtream.serve")
+	if d.shows(edge, "/-/ready", "cannot prove") {
+		t.Error("the edge warns of a directory that it gets")
 	}
 }
 

@@ -62,6 +62,7 @@ type directories struct {
 type report struct {
 	*directory.Directory               // nil: none is known
 	none                 bool          // it is no origin of weir
+	withheld             bool          // it is one, but does not take this node for an edge; none is true too
 	failing              time.Time     // since when it cannot be read; zero: it can
 	rights               *rights.Rules // the last that it has stated; nil: none
 	asked                bool
@@ -195,6 +196,7 @@ func (d *directories) record(r *report, got *directory.Directory, err error) boo
 	defer d.mu.Unlock()
 	was := *r
 	r.asked = true
+	r.withheld = errors.Is(err, directory.ErrWithheld)
 	switch {
 	case errors.Is(err, directory.ErrNone):
 		r.Directory, r.none, r.failing = nil, true, time.Time{}

@@ -50,3 +50,16 @@ func (o *Stage) refusals() (all problem.List) {
 	}
 	return all
 }
+
+// withholding returns the first origin that keeps its directory from this edge; "": none does.
+func (d *directories) withholding() string {
+	list := d.list()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, origin := range list {
+		if r := d.reports[origin.Name]; r != nil && r.withheld {
+			return origin.Name
+		}
+	}
+	return ""
+}

@@ -21,6 +21,8 @@ const maxBytes = 8 << 20
 var (
 	// ErrNone says that a server has no directory: it is no origin of weir.
 	ErrNone = errors.New("the server has no directory of channels")
+	// ErrWithheld is the [ErrNone] of an origin of weir that does not take the client for an edge.
+	ErrWithheld = fmt.Errorf("%w for this client", ErrNone)
 	// ErrUnreadable says that a server has sent a directory that is damaged or too large.
 	ErrUnreadable = errors.New("the directory of channels cannot be read")
 )
@@ -73,6 +75,8 @@ func read(ctx context.Context, origin web.Handler, etag string) (*message, strin
 		return nil, etag, nil
 	case resp.Status >= http.StatusInternalServerError:
 		return nil, "", fmt.Errorf("it answered %d", resp.Status)
+	case resp.Status == http.StatusNotFound && resp.Get(NoAccessField) != "":
+		return nil, "", ErrWithheld
 	case resp.Status != http.StatusOK || resp.Get("Content-Type") != contentType || resp.Body == nil:
 		return nil, "", ErrNone
 	}

@@ -57,6 +57,11 @@ func (s *Server) Before(next web.Handler) web.Handler {
 	})
 }
 
+// Withheld returns the response to a client that has not proven that it is an edge. An edge warns of it.
+func Withheld() *web.Response {
+	return web.NewResponse(http.StatusNotFound, nil, NoAccessField, "only edges get the directory", "Cache-Control", "no-store")
+}
+
 func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	v := s.latest()
 	if v == nil {
