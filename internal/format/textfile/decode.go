@@ -6,6 +6,7 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"iter"
 	"regexp"
@@ -80,6 +81,7 @@ type decoder struct {
 	given     encoding.Encoding // by the operator; nil: none
 	declared  encoding.Encoding // by the XML document that is being read; nil: none
 	detected  encoding.Encoding // nil: the detector has not been needed yet
+	applied   encoding.Encoding // to the last line that was not UTF-8, if it is given or declared
 	isUnicode bool              // by the file's first bytes, so an editor has left any declaration behind
 	guess     Guess
 
@@ -143,7 +145,7 @@ func (d *decoder) append(out, part []byte) []byte {
 			n = 1 + i
 		}
 		if bytes.HasPrefix(part, []byte(declarationStart)) && !d.isUnicode {
-			d.declared = lookup(declaredIn(part[:n]))
+			d.declared, d.applied = lookup(declaredIn(part[:n])), nil
 		}
 		out, part = d.appendDocument(out, part[:n]), part[n:]
 	}
@@ -158,31 +160,67 @@ func (d *decoder) appendDocument(out, text []byte) []byte {
 	}
 	n := validLines(text)
 	d.countLines(text[:n])
-	out, text = append(out, text[:n]...), text[n:]
-	if len(text) == 0 {
-		return out
+	e := d.applied
+	if n < len(text) {
+		e = d.encodingOf(text[n:])
+		d.countLines(text[n:])
 	}
-	e := d.encodingOf(text)
+	if e == nil {
+		return append(out, text...)
+	}
 	for line := range lines(text) {
-		if utf8.Valid(line) {
+		if utf8.Valid(line) && !d.isUTF8ByChance(line) {
 			out = append(out, line...)
 		} else {
 			out = appendAs(out, e, line)
 		}
 	}
-	d.countLines(text)
 	return out
 }
 
+// maxChanceWord is the most letters of a word that is UTF-8 by chance. Longer ones hardly ever are.
+const maxChanceWord = 3
+
+// isUTF8ByChance reports whether a line that is valid UTF-8 is rather in the stated encoding, as 什么 in GBK and Ні in
+// Windows-1251 are. Each of its words beyond ASCII is then a short one of that encoding's own letters. A guess never
+// overrules UTF-8, and neither does [Western], in which names must not depend on other lines.
+func (d *decoder) isUTF8ByChance(line []byte) bool {
+	if d.applied == nil || d.applied == charmap.Windows1252 || d.isUnicode || isASCII(line) {
+		return false
+	}
+	table, isSingleByte := d.applied.(*charmap.Charmap)
+	isMeant := func(r rune) bool {
+		if isSingleByte {
+			_, has := table.EncodeRune(r)
+			if has {
+				return true
+			}
+		}
+		return r < utf8.RuneSelf || utf8.RuneLen(r) > 2 // chance gives characters of two bytes
+	}
+	for word := range bytes.FieldsFuncSeq(line, func(r rune) bool { return r < utf8.RuneSelf && !unicode.IsLetter(r) }) {
+		if isASCII(word) {
+			continue
+		}
+		if bytes.ContainsFunc(word, isMeant) {
+			return false
+		}
+		letters := bytes.TrimSuffix(appendAs(nil, d.applied, word), []byte("…"))
+		if utf8.RuneCount(letters) > maxChanceWord || bytes.ContainsFunc(letters, func(r rune) bool { return !unicode.IsLetter(r) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// isASCII reports whether valid UTF-8 is ASCII.
+func isASCII(text []byte) bool { return utf8.RuneCount(text) == len(text) }
+
 // encodingOf returns the encoding for a text whose first line is not UTF-8.
 func (d *decoder) encodingOf(text []byte) encoding.Encoding {
-	switch {
-	case d.given != nil:
-		return d.given
-	case d.declared != nil:
-		return d.declared
-	case d.detected != nil:
-		return d.detected
+	d.applied = cmp.Or(d.given, d.declared)
+	if e := cmp.Or(d.applied, d.detected); e != nil {
+		return e
 	}
 	if d.guess.Line == 0 {
 		d.guess.Line = 1 + max(d.feeds, d.returns)

@@ -148,6 +148,32 @@ func TestWhatDecidesAboutTheEncoding(t *testing.T) {
 	stated("gbk", xml("GBK", ascii+"什么</a><a>新闻"+strings.Repeat(line, 5)+"<a>什么"), "")
 }
 
+// The right encoding gives the right letters also to a short line that is UTF-8 by chance, and spares real UTF-8.
+func TestAStatedEncodingTakesTheLinesThatAreUTF8ByChance(t *testing.T) {
+	const inUTF8 = "Télé\nKöln\nÉté\nРоссия\n新闻\n"
+	for _, c := range [][4]string{
+		{"gbk", "什么\n- 为什么?\n#EXTINF:-1,谢谢 HD\n", "我不知道\n", inUTF8},
+		{"windows-1251", "Ні\n<i>Ці!</i>\nЯ…\n", "Добре\n", inUTF8 + "Ми\nTom и Jerry\nFace à face\n"},
+		{"windows-1250", "", "Dača\n", inUTF8 + "Мир\nНТВ\nŚląsk\n"},
+		{Western, "", "Grüße\n", inUTF8 + "Ivan М.\n"},
+	} {
+		chance, other := string(savedAs(t, c[0], c[1])), string(savedAs(t, c[0], c[2]))
+		if got, _ := read(t, chance+c[3]+other+c[3]+chance, c[0]); got != c[1]+c[3]+c[2]+c[3]+c[1] {
+			t.Errorf("%s: %q", c[0], got)
+		}
+		if got, _ := read(t, chance, c[0]); got != chance {
+			t.Errorf("%s: a file that is all UTF-8 has become %q", c[0], got)
+		}
+		if got, _ := read(t, chance+other, ""); !strings.HasPrefix(got, chance) {
+			t.Errorf("%s: a guess has overruled UTF-8 in %q", c[0], got)
+		}
+	}
+	declared := `<?xml version="1.0" encoding="windows-1251"?><a>Добре</a>` + strings.Repeat("<a>b</a>", partSize/8) + "<a>Ні</a>"
+	if got, _ := read(t, string(savedAs(t, "windows-1251", declared)), ""); got != declared {
+		t.Errorf("a later part ends in %q", got[len(got)-20:])
+	}
+}
+
 // A damaged byte at the start of an EPG does not decide about a part in another encoding that follows.
 func TestDamageDecidesOnlyAboutItsPart(t *testing.T) {
 	r, err := NewReader(strings.NewReader("Росси\xd1\n"+strings.Repeat("<a>b</a>", partSize/8)+"T\xe9l\xe9"), "")
