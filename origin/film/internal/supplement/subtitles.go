@@ -183,7 +183,7 @@ func (s *State) convert(l language.Label, file []byte, encoding string) (track, 
 	return t, nil
 }
 
-const giveEncoding = "save the file as UTF-8, or add it by weir vod subtitles add with --encoding"
+const giveEncoding = "save the file as UTF-8, name a sidecar like NAME.hr.windows-1250.srt, or add it by weir vod subtitles add with --encoding"
 
 // checkLetters refuses a track if it is one of an earlier layer with other letters, by another guess of its encoding.
 func (t track) checkLetters(was Layer) error {
@@ -216,14 +216,21 @@ func differentLines(a, b string) iter.Seq2[string, string] {
 	}
 }
 
-func parseLabel(words string) language.Label {
-	return language.ParseLabel(abridge.Text(words, maxLabel))
+// parseLabel reads the end of a file's name, whose last part may be an encoding, as in hr.windows-1250. Only standard
+// names count, since others such as greek are languages too.
+func parseLabel(words string) (_ language.Label, encoding string) {
+	last := words[strings.LastIndexByte(words, '.')+1:]
+	if name, err := textfile.EncodingName(last); err == nil && strings.EqualFold(name, last) && name != "utf-8" { // many files claim that
+		words, encoding = strings.TrimSuffix(words, last), name
+	}
+	return language.ParseLabel(abridge.Text(words, maxLabel)), encoding
 }
 
 // AddSidecar adds subtitles that lie beside the video's file, and returns what the operator should know of them. was
 // has the sidecars that the video had before.
 func (s *State) AddSidecar(label string, file []byte, was Layer) (notes []string, err error) {
-	t, err := s.convert(parseLabel(label), file, "")
+	l, encoding := parseLabel(label)
+	t, err := s.convert(l, file, encoding)
 	if err == nil {
 		err = t.checkLetters(was)
 	}
@@ -240,7 +247,7 @@ func (s *State) AddSidecar(label string, file []byte, was Layer) (notes []string
 // KeepSidecar takes over subtitles from an earlier layer, for a file with this label that can no longer be read. The
 // caller has added all other files.
 func (s *State) KeepSidecar(label string, was Layer) {
-	l := parseLabel(label)
+	l, _ := parseLabel(label)
 	labelled := func(all []track) []track {
 		return slices.DeleteFunc(slices.Clone(all), func(t track) bool { return t.Label != l })
 	}
@@ -277,7 +284,8 @@ var numbered = regexp.MustCompile(`\.[2-9]$|\.[1-9]\d$`)
 // The file's encoding may be "".
 func (s *State) Set(id string, file []byte, encoding string) error {
 	shown, _ := s.tracks()
-	l, number := parseLabel(id), numbered.FindString(id)
+	l, named := parseLabel(id)
+	number := numbered.FindString(id)
 	if i := slices.IndexFunc(shown, withID(id)); i >= 0 {
 		l, id = shown[i].Label, shown[i].ID
 	} else {
@@ -291,7 +299,7 @@ func (s *State) Set(id string, file []byte, encoding string) error {
 		}
 	}
 	s.dropOperators(id)
-	t, err := s.convert(l, file, encoding)
+	t, err := s.convert(l, file, cmp.Or(encoding, named))
 	t.ID = id
 	s.Operator.Subtitles = append(s.Operator.Subtitles, t)
 	return err

@@ -68,3 +68,25 @@ func TestACueThatLastsForHoursDoesNotBeginLate(t *testing.T) {
 		t.Errorf("%q, %v", notes, err)
 	}
 }
+
+// A sidecar's name can give its encoding, which viewers do not see in the menu.
+func TestTheNameOfASidecarGivesItsEncoding(t *testing.T) {
+	f := func(label, text, want string) {
+		t.Helper()
+		s := New(Media{Duration: time.Minute, Read: func(string, int64, int64) ([]byte, error) {
+			return []byte("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nv.m3u8\n"), nil
+		}})
+		notes, err := s.AddSidecar(label, []byte("00:00:01,000 --> 00:00:02,000\n"+text+"\n"), Layer{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		shown, _ := s.tracks()
+		words := strings.Fields(shown[0].Cues)
+		if got := fmt.Sprint(shown[0].Label.Name(""), ": ", words[len(words)-1], ", ", len(notes)); got != want {
+			t.Errorf("%s: %s, want %s", label, got, want)
+		}
+	}
+	f("lt.forced.Windows-1257", "\xdeinios", "Lietuvių (forced): Žinios, 0")
+	f("Greek", "Caf\xe9", "Ελληνικά: Café, 1")
+	f("de.utf-8", "Caf\xe9", "Deutsch: Café, 1")
+}
