@@ -70,7 +70,7 @@ var (
 // of errors of structure it counts from 0, and of unknown anchors not at all.
 func (s *source) syntax(text []byte, err error) {
 	for i, line := range strings.Split(string(text), "\n") {
-		if !utf8.ValidString(line) { // a guess could change a secret
+		if !utf8.ValidString(line) || strings.Contains(line, "\x00") { // a guess could change a secret, and UTF-16 has zeros
 			s.broken = true
 			s.badAt(i+1, "", "this line is not UTF-8: save the file as UTF-8")
 			return

@@ -117,7 +117,7 @@ func parseSecretList(file string, text []byte, least int) ([]string, error) {
 // eachLine calls f with the words of every line that is not empty or a comment.
 func eachLine(file string, text []byte, f func(line int, words []string) error) (bad Problems) {
 	if bytes.IndexByte(text, 0) >= 0 {
-		return Problems{{File: file, Text: "is not text in UTF-8 or UTF-16: save it as UTF-8"}}
+		return Problems{{File: file, Text: "is not text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8"}}
 	}
 	line := 0
 	for l := range bytes.Lines(text) {

@@ -116,6 +116,10 @@ func TestAConfigInAnotherEncodingIsRefusedWithItsLine(t *testing.T) {
 	if _, _, err := LoadEdge(filepath.Join(dir, "edge.yaml")); err == nil || !strings.Contains(err.Error(), ":2: this line is not UTF-8") {
 		t.Error(err)
 	}
+	dir = write(t, "edge.yaml", utf16File("origins: [http://o:1]\n", binary.LittleEndian))
+	if _, _, err := LoadEdge(filepath.Join(dir, "edge.yaml")); err == nil || !strings.Contains(err.Error(), ":1: this line is not UTF-8") {
+		t.Error("UTF-16 without a byte order mark:", err)
+	}
 }
 
 // Booleans are what people type, where one is wanted; elsewhere these words are text.

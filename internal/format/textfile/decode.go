@@ -7,6 +7,7 @@ package textfile
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"iter"
 	"regexp"
@@ -71,6 +72,9 @@ func UTF8(file []byte) []byte {
 	}
 	return text
 }
+
+// ErrZeros is the reason for refusing a text that has zero bytes.
+var ErrZeros = errors.New("it has zero bytes, as UTF-16 without a byte order mark does: save it as UTF-8")
 
 func isBinary(r rune) bool {
 	return r == utf8.RuneError || !unicode.IsPrint(r) && !unicode.IsSpace(r) && !unicode.Is(unicode.Cf, r)

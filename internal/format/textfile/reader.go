@@ -23,7 +23,8 @@ type Reader struct {
 	unread []byte // the end of buffer
 }
 
-// NewReader returns a Reader. It fails if the file declares an unknown encoding, and none is given.
+// NewReader returns a Reader. It fails if the file declares an unknown encoding, and none is given, and with
+// [ErrZeros] if it begins with many of those.
 func NewReader(file io.Reader, given string) (*Reader, error) {
 	buffered := bufio.NewReaderSize(file, headSize)
 	head, err := buffered.Peek(headSize)
@@ -35,6 +36,9 @@ func NewReader(file io.Reader, given string) (*Reader, error) {
 		return nil, fmt.Errorf("line 1: encoding %.40q is unknown: save it as UTF-8", label)
 	}
 	r.file = bufio.NewReaderSize(transform.NewReader(buffered, r.start(head)), partSize)
+	if !r.isUnicode && bytes.Count(head, []byte{0}) > len(head)/4 {
+		return nil, ErrZeros
+	}
 	return r, nil
 }
 

@@ -180,6 +180,7 @@ func TestBrokenFilesNameTheLine(t *testing.T) {
 	f(`{"error": "expired"}`, "there is no <tv>")
 	f("<tv></tv>", "no <programme>")
 	f("<!DOCTYPE html>\n<html lang=en>\n<body>404</body></html>", "line 2: this is not XMLTV: it begins with <html>")
+	f("<\x00t\x00v\x00>\x00", "utf-16le or utf-16be in catalog.guide_encodings")
 	f("PK\x03\x04", "use gzip or xz")
 	f(file("EBCDIC", a), `encoding "EBCDIC" is unknown`)
 	f(file("UTF-8", item("25.11.2026", "", "A")), `line 3: "25.11.2026" is not a date`)

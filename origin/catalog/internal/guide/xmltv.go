@@ -100,6 +100,8 @@ func read(ctx context.Context, r io.Reader, encoding string, w *Wants, d Disk) (
 	text, err := textfile.NewReader(&limited{ctx: ctx, r: r, limit: w.Limit}, encoding)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, errCutShort
+	} else if errors.Is(err, textfile.ErrZeros) {
+		return nil, fmt.Errorf("%w, or give it utf-16le or utf-16be in catalog.guide_encodings", err)
 	} else if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -46,6 +47,9 @@ func rulesOf(d folder, entries []fs.DirEntry) ([]rule, error) {
 		lines := string(textfile.UTF8(text))
 		if e.Name() == ofKodi || e.Name() == ofJellyfin && strings.TrimSpace(lines) == "" {
 			lines = "*"
+		}
+		if strings.Contains(lines, "\x00") { // no rule would match, so what it excludes would be published
+			return nil, fmt.Errorf("%s: %w", path.Join(d.path, e.Name()), textfile.ErrZeros)
 		}
 		for line := range strings.FieldsFuncSeq(lines, func(r rune) bool { return r == '\n' || r == '\r' }) {
 			if line[0] != '#' {

@@ -1,11 +1,15 @@
 package tree
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/internal/format/textfile"
 )
 
 // What an operator has excluded is not published.
@@ -52,4 +56,21 @@ func TestIgnoreExcludesWhatGitOrAPlainPatternDoes(t *testing.T) {
 	f("Film [2020].mkv\n\u00e9 {1}.*", "", "", "Film [2020].mkv e\u0301 {1}.mkv")
 	f("s[[:digit:]]\n[!x].mkv", "", "", "a/b/y.mkv s1/b")
 	f("", "!y.mkv", "!x\ny.mkv", "!x a/b/y.mkv")
+}
+
+// Rules in UTF-16 without a byte order mark would match nothing, and publish what the operator has excluded.
+func TestUTF16WithoutAByteOrderMarkIsRefusedByName(t *testing.T) {
+	top := t.TempDir()
+	for name, text := range map[string]string{".ignore": "x\x00*\x00\n\x00", "x.mp4": "x"} {
+		if err := os.WriteFile(filepath.Join(top, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	found, err := Walk{Dir: top}.List(t.Context())
+	if said := fmt.Sprint(found, err); len(found.Files) > 0 || !strings.Contains(said, ".ignore: it has zero bytes") {
+		t.Error(said)
+	}
+	if _, err := ParseNFO([]byte(strings.Join(strings.Split("<movie></movie>", ""), "\x00"))); !errors.Is(err, textfile.ErrZeros) {
+		t.Error(err)
+	}
 }

@@ -64,6 +64,8 @@ func ParseNFO(data []byte) (n NFO, err error) {
 	m := nfoRoot.FindStringIndex(text)
 	if m == nil && strings.Contains(text, "://") && !strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return n, nil
+	} else if m == nil && slices.Contains(data, 0) {
+		return n, textfile.ErrZeros
 	} else if m == nil {
 		return n, errors.New("it has no element movie, tvshow or episodedetails")
 	}
