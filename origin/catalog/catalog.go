@@ -449,7 +449,8 @@ func (c *Catalog) Warnings() (all problem.List) {
 			all = append(all, problem.New(s.ProblemCode, s.Source, s.Problem))
 		}
 	}
-	if w := c.warning.Load(); w != nil && *w != "" && all == nil {
+	losesProgrammes := func(p problem.Problem) bool { return p.Code != problem.EPGEncodingGuessed }
+	if w := c.warning.Load(); w != nil && *w != "" && !slices.ContainsFunc(all, losesProgrammes) {
 		all = append(all, problem.New(problem.EPGIDsUnknown, "", *w))
 	}
 	all = append(all, guessWarnings(c.Guides())...)

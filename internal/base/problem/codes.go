@@ -228,7 +228,7 @@ const (
 	EPGProgrammesSkipped   Code = "epg_programmes_skipped"   // Programmes of a source of the EPG are left out. Subject: file or URL.
 	EPGIDsUnknown          Code = "epg_ids_unknown"          // No source of the EPG has the IDs of some channels.
 	EPGShiftUnused         Code = "epg_shift_unused"         // An item of catalog.guide_shifts names no source of the EPG. Subject: what it names.
-	EPGEncodingGuessed     Code = "epg_encoding_guessed"     // A source of the EPG is not UTF-8, and weir has guessed its encoding. Subject: file or URL.
+	EPGEncodingGuessed     Code = "epg_encoding_guessed"     // The encoding of a source of the EPG is a guess, or is UTF-8 against its declaration. Subject: file or URL.
 	EPGEncodingUnused      Code = "epg_encoding_unused"      // An item of catalog.guide_encodings names no source of the EPG. Subject: what it names.
 	EPGFailing             Code = "epg_failing"              // The EPG for apps cannot be written.
 	RecordingsFailed       Code = "recordings_failed"        // Planned recordings have failed.

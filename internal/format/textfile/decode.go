@@ -88,6 +88,7 @@ type decoder struct {
 	applied   encoding.Encoding // to the last line that was not UTF-8, if it is given or declared
 	isUnicode bool              // by the file's first bytes, so an editor has left any declaration behind
 	guess     Guess
+	overruled encoding.Encoding // one that is declared for a line in UTF-8; nil: none
 
 	feeds, returns int // the line ends before the first line that is not UTF-8
 }
@@ -170,16 +171,24 @@ func (d *decoder) appendDocument(out, text []byte) []byte {
 		d.countLines(text[n:])
 	}
 	if e == nil {
-		return append(out, text...)
+		return d.appendUTF8(out, text)
 	}
 	for line := range lines(text) {
 		if utf8.Valid(line) && !d.isUTF8ByChance(line) {
-			out = append(out, line...)
+			out = d.appendUTF8(out, line)
 		} else {
 			out = appendAs(out, e, line)
 		}
 	}
 	return out
+}
+
+// appendUTF8 appends lines that stay as they are.
+func (d *decoder) appendUTF8(out, text []byte) []byte {
+	if d.given == nil && d.declared != nil && d.overruled == nil && !isASCII(text) {
+		d.overruled = d.declared
+	}
+	return append(out, text...)
 }
 
 // maxChanceWord is the most letters of a word that is UTF-8 by chance. Longer ones hardly ever are.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/transform"
 )
 
@@ -44,6 +45,16 @@ func NewReader(file io.Reader, given string) (*Reader, error) {
 
 // Guess returns the guess about what has been read so far.
 func (r *Reader) Guess() Guess { return r.guess }
+
+// Overruled returns the standard name of an encoding that the file declares for lines that were read as UTF-8. It is ""
+// if there were none, or an encoding is given.
+func (r *Reader) Overruled() string {
+	if r.overruled == nil {
+		return ""
+	}
+	name, _ := htmlindex.Name(r.overruled) // it is from that index
+	return name
+}
 
 // Read implements [io.Reader].
 func (r *Reader) Read(p []byte) (int, error) {

@@ -34,6 +34,7 @@ type head struct {
 	Settings   string              `json:"settings"` // with which it was read
 	Wanted     map[string]bool     `json:"wanted"`   // then
 	Guess      api.Guess           `json:"guess,omitzero"`
+	Overruled  string              `json:"overruled,omitempty"`
 	Validators validators          `json:"validators,omitzero"`
 	Channels   map[string]*Channel `json:"channels"`
 	Stations   map[string]*Station `json:"stations"`
@@ -44,7 +45,7 @@ func save(ctx context.Context, name string, h head, r *reading) error {
 	if err := r.spool.Disk.Room(int(r.spool.Len()) * 3 / 2); err != nil {
 		return err
 	}
-	h.Channels, h.Stations, h.Guess = r.Channels, r.stations, api.Guess(r.guess)
+	h.Channels, h.Stations, h.Guess, h.Overruled = r.Channels, r.stations, api.Guess(r.guess), r.overruled
 	return disk.ReplaceBy(disk.OS(), name, func(to io.Writer) error { return writeCopy(ctx, to, h) })
 }
 
@@ -189,7 +190,7 @@ func restore(ctx context.Context, name string, disk Disk, whole bool) (h head, r
 				}
 			}
 			maps.DeleteFunc(h.Stations, func(_ string, s *Station) bool { return s == nil })
-			r.stations, r.guess = h.Stations, textfile.Guess(h.Guess)
+			r.stations, r.guess, r.overruled = h.Stations, textfile.Guess(h.Guess), h.Overruled
 			h.Channels, h.Stations = nil, nil
 			return err
 		case !whole:

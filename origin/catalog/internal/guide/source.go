@@ -48,8 +48,13 @@ type source struct {
 }
 
 func (s *source) problem() string {
-	if s.failure == "" && s.good != nil && s.good.skipped > 0 {
+	switch {
+	case s.failure != "" || s.good == nil:
+	case s.good.skipped > 0:
 		return fmt.Sprintf("catalog.guide %s: programmes are left out (%d), the first on %v", s.shown, s.good.skipped, s.good.why)
+	case s.good.overruled != "":
+		return fmt.Sprintf("catalog.guide %s: it has lines in UTF-8 although it declares another encoding, and weir reads them as UTF-8: "+
+			"check the titles, and confirm that with %s in catalog.guide_encodings", s.shown, s.good.overruled)
 	}
 	return s.failure
 }
@@ -59,6 +64,8 @@ func (s *source) problemCode() problem.Code {
 	switch {
 	case s.said == "":
 		return ""
+	case s.failure == "" && s.good != nil && s.good.skipped == 0:
+		return problem.EPGEncodingGuessed
 	case s.failure == "":
 		return problem.EPGProgrammesSkipped
 	}

@@ -368,3 +368,17 @@ func TestAnotherGuessChangesNoProgrammeUnasked(t *testing.T) {
 		}
 	}
 }
+
+// Release 1.2 garbled an EPG in UTF-8 that declares another encoding. The operator learns why its titles change.
+func TestUTF8AgainstADeclarationIsReported(t *testing.T) {
+	r := newRig(t)
+	r.wants.Sources = []string{r.write("guide.xml", file("ISO-8859-1", on(1, "T\xe9l\xe9")))}
+	r.has("Télé", "")
+	r.write("guide.xml", file("ISO-8859-1", on(1, "Télé")))
+	r.has("Télé", "confirm that with windows-1252 in catalog.guide_encodings")
+	if code := r.Statuses()[0].ProblemCode; code != "epg_encoding_guessed" {
+		t.Error(code)
+	}
+	r.wants.Roles = map[string]Role{r.wants.Sources[0]: {Encoding: "windows-1252"}}
+	r.has("Télé", "")
+}

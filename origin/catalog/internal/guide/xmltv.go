@@ -35,6 +35,8 @@ type reading struct {
 	why     error           // of the first of those
 	guess   textfile.Guess  // about its encoding
 
+	overruled string // as [textfile.Reader.Overruled] returns it
+
 	stations map[string]*Station // by [Key]; nil: an earlier release has read it
 	byCore   map[string][]alias  // as aliases returns it
 
@@ -116,7 +118,7 @@ func read(ctx context.Context, r io.Reader, encoding string, w *Wants, d Disk) (
 	for key, s := range p.stations {
 		s.Names = p.names[key]
 	}
-	p.guess = text.Guess()
+	p.guess, p.overruled = text.Guess(), text.Overruled()
 	return p.reading, p.settle()
 }
 
