@@ -53,6 +53,7 @@ func (e *Edge) Warnings() (all problem.List) {
 	if !e.opts.knowsCountries() && (e.LimitsTitles() || e.opts.limitsPackages()) {
 		all = append(all, problem.New(problem.CountriesUnknown, "", noCountriesWarning))
 	}
+	all = append(all, e.router.defaultRoute.origins.Withholding()...) // those of other routes may be another party's
 
 	routes := e.router.byName()
 	routed := len(e.router.named()) > 0

@@ -31,6 +31,8 @@ const (
 	// or is one of weir, and else up to retryUnknown. One that has none is asked after retryUnknown if it may be one
 	// of weir, and else after retryNone.
 	retryKnown, retryUnknown, retryNone = 2 * time.Second, time.Minute, time.Hour
+	// retryWithheld is the pause after an origin of weir has refused its directory.
+	retryWithheld = 10 * time.Second
 )
 
 // directories reads the directory of each origin, and makes one view of them.
@@ -163,6 +165,8 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 			allAsked()
 		}
 		switch {
+		case errors.Is(err, directory.ErrWithheld): // a reload may bring the secret
+			pause = retryWithheld
 		case errors.Is(err, directory.ErrNone): // an origin of weir may have refused a pull key
 			for backoff.Sleep(ctx, retryUnknown) && !d.inFleet.Load() && !d.isWeir.Load() && time.Since(began) < retryNone {
 			}

@@ -113,7 +113,7 @@ func (m *mismatch) news(now time.Time) error {
 // Warnings returns what is wrong with the list of origins, and with their rights.
 func (o *Stage) Warnings() problem.List {
 	d := &o.directories
-	all := append(o.refusals(), d.rights.warnings(d.noneHasOne(), d.withholding())...)
+	all := append(o.refusals(), d.rights.warnings(d.noneHasOne())...)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.mismatch.describe(time.Now()); err != nil {

@@ -51,15 +51,18 @@ func (o *Stage) refusals() (all problem.List) {
 	return all
 }
 
-// withholding returns the first origin that keeps its directory from this edge; "": none does.
-func (d *directories) withholding() string {
+// Withholding returns a warning if an origin keeps its directory from this edge.
+func (o *Stage) Withholding() problem.List {
+	d := &o.directories
 	list := d.list()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, origin := range list {
 		if r := d.reports[origin.Name]; r != nil && r.withheld {
-			return origin.Name
+			return problem.List{problem.Newf(problem.RightsStale, "",
+				"the origin %s sends this edge no rights and no settings, since it cannot prove that it is an edge: "+
+					"give both the same subscribers.secret_file, or a pull key for edges", origin.Name)}
 		}
 	}
-	return ""
+	return nil
 }

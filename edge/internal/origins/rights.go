@@ -288,18 +288,13 @@ func (d *directories) checkRights(path string, a request.Answer) error {
 // maxNamed is how many titles a warning names.
 const maxNamed = 10
 
-// warnings returns those about rights. cutOff: no origin gives the edge a directory. withholding is an origin that
-// refuses to, or "".
-func (c *rightsCopy) warnings(cutOff bool, withholding string) (all problem.List) {
+// warnings returns those about rights. cutOff: no origin gives the edge a directory.
+func (c *rightsCopy) warnings(cutOff bool) (all problem.List) {
 	if c.withheld.Load() && !c.stating.Load() || cutOff && len(c.rules()) > 0 {
 		all = append(all, problem.New(problem.RightsStale, "",
 			"the edge has no current rights of titles, so it keeps those that it has had, and refuses other titles that may be limited to countries: "+
 				"its origins must be origins of weir that are ready, with no proxy or edge between that hides "+directory.Path+
 				", and it needs their subscribers.secret_file or an edge's pull key"))
-	} else if withholding != "" {
-		all = append(all, problem.Newf(problem.RightsStale, "",
-			"the origin %s sends this edge no rights and no settings, since it cannot prove that it is an edge: "+
-				"give both the same subscribers.secret_file, or a pull key for edges", withholding))
 	}
 	lost := c.lost.Load()
 	if lost == nil || len(*lost) == 0 {

@@ -21,7 +21,7 @@ const maxBytes = 8 << 20
 var (
 	// ErrNone says that a server has no directory: it is no origin of weir.
 	ErrNone = errors.New("the server has no directory of channels")
-	// ErrWithheld is the [ErrNone] of an origin of weir that does not take the client for an edge.
+	// ErrWithheld is the [ErrNone] of an origin of weir that has something for edges, and does not take the client for one.
 	ErrWithheld = fmt.Errorf("%w for this client", ErrNone)
 	// ErrUnreadable says that a server has sent a directory that is damaged or too large.
 	ErrUnreadable = errors.New("the directory of channels cannot be read")

@@ -22,7 +22,7 @@ const Path = "/-/directory"
 const GenerationField = "Weir-Generation"
 
 // NoAccessField has the reason in the 403 by which an origin refuses a client itself, whatever that has requested.
-// [Withheld] has it too.
+// [Server.Withhold] sends it too.
 const NoAccessField = "Weir-No-Access"
 
 // A Directory is what one origin knows. It is never changed, only replaced.

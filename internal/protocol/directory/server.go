@@ -57,9 +57,14 @@ func (s *Server) Before(next web.Handler) web.Handler {
 	})
 }
 
-// Withheld returns the response to a client that has not proven that it is an edge. An edge warns of it.
-func Withheld() *web.Response {
-	return web.NewResponse(http.StatusNotFound, nil, NoAccessField, "only edges get the directory", "Cache-Control", "no-store")
+// Withhold returns the response to a client that has not proven that it is an edge. If an edge would miss settings or a
+// fleet's moves, it has [NoAccessField], so that the edge warns.
+func (s *Server) Withhold() *web.Response {
+	resp := web.NewResponse(http.StatusNotFound, nil, "Cache-Control", "no-store")
+	if v := s.latest(); v != nil && (v.from.Settings != nil || v.from.Fleet != "") {
+		resp.Header.Add(NoAccessField, "only edges get the directory")
+	}
+	return resp
 }
 
 func (s *Server) serve(ctx context.Context, req *web.Request) (*web.Response, error) {

@@ -132,7 +132,7 @@ func (d *delivery) forEdges(next web.Handler) web.Handler {
 		case req.Path == directory.Path && reports.IsEdge(req, d.config()):
 			return withDirectory.Serve(ctx, req)
 		case req.Path == directory.Path:
-			return directory.Withheld(), nil
+			return d.directory.Withhold(), nil
 		case contentkey.Is(req.Path) && !d.config().DRM.Public && reports.SendsKeyOfCDN(req, d.config()):
 			return nil, contentkey.Refusal(http.StatusForbidden, "this origin delivers no content keys for a pull key that has cdn in its name (drm.public)")
 		}
