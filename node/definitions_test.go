@@ -304,7 +304,10 @@ func TestFindingChannelsAmongThousands(t *testing.T) {
 		}
 		return all
 	}
-	eventually(t, "news is live", func() bool { c, _ := client.Channel(t.Context(), "news"); return c.Status == api.Live })
+	eventually(t, "news is live, and states its bit rate", func() bool {
+		c, _ := client.Channel(t.Context(), "news")
+		return c.Status == api.Live && len(c.Renditions) > 0 && c.Renditions[0].Bandwidth > 0
+	})
 	eventually(t, "FFmpeg is missed", func() bool { c, _ := client.Channel(t.Context(), "channel-1-hd"); return c.Status == api.Failing })
 	all := f("order=status&limit=2", 5001, "news channel-5000-hd")
 	if n := all.Counts; n.All != 5001 || fmt.Sprint(n.Statuses) != "map[failing:4999 live:1 stopped:1]" || n.Problems != 4999 || n.BitRate == 0 {
