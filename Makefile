@@ -51,7 +51,7 @@ demo: ## an origin, two edges and a live channel on this machine; installs FFmpe
 	@$(submake) quick
 	@bin/quick/weir demo $(ARGS)
 
-quick: pages ## bin/quick/weir: built without the profile, from the packages that the tests have compiled
+quick: pages ## bin/quick/weir: built without the profile, and so mostly from the packages that the tests have compiled
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/quick/weir ./cmd/weir
 
 build: pages ## bin/weir as the packages have it: one static binary, optimised by a profile
@@ -172,8 +172,7 @@ lint: fmt-check
 	@go vet ./...
 	@go vet -C bench/tier/kubernetes ./...
 	$(call step,"staticcheck")
-	@$(tool) staticcheck ./...
-	@staticcheck=$$($(tool) -n staticcheck); cd bench/tier/kubernetes; "$$staticcheck" ./...
+	@staticcheck=$$($(tool) -n staticcheck); export GOGC=400; "$$staticcheck" ./...; cd bench/tier/kubernetes; "$$staticcheck" ./...
 	$(call step,"scripts and Prometheus files")
 	@.ci/deps check
 	@.ci/files
