@@ -44,7 +44,7 @@ func runEdge(t *testing.T, name, join string, more ...func(*config.Edge)) node.A
 func TestAnOperatorAndACluster(t *testing.T) {
 	tier.Long(t)
 	one := runEdge(t, "e1", "")
-	two := runEdge(t, "e2", one.Gossip)
+	two := runEdge(t, "e2", one.Gossip, func(c *config.Edge) { c.Cluster.StateDir = t.TempDir() })
 	file := filepath.Join(t.TempDir(), "admin.token")
 	if err := os.WriteFile(file, []byte(adminToken+"\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func TestAClustersTroublesAreSaid(t *testing.T) {
 		}},
 		api.ClusterPath + "/owner": api.Ownership{Node: "e1", Kind: "segment", Key: "/a.ts", Hashed: "/a.ts", Why: "itself", Shield: "us", Way: []string{"e1", "e2", "e4"},
 			Owners: []api.Claim{{Name: "e2", Rank: 1, Score: 9, State: "alive", Why: "high"}, {Name: "e4", Shield: 1, Score: 2, Zone: "us", State: "other_zone", Why: "shield"}}},
-		api.ClusterPath + "/drain": api.Drained{Node: "e1", Draining: true, Warning: "nobody heard it"},
+		api.ClusterPath + "/drain": api.Drained{Node: "e1", Draining: true, Lasts: true, Warning: "nobody heard it"},
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"os"
@@ -108,7 +107,6 @@ func TestOriginsMoveIntoADatabaseAndSurviveItsLoss(t *testing.T) {
 	}
 	first.runs(`database: postgres://weir:\*\*\*@`, "check")
 	second.runs(`database_file: `, "check")
-	embedded, _ := os.ReadFile(second.file("store/records.db"))
 	second.doesNotStart(`records.db has records that are not in the database \(2\): run weir store move`)
 	first.runs("No conflicts", "store", "move", "--config")
 	a.says(0, "wk", "publisher", "add", "van", "*") // between the move and the restart
@@ -123,9 +121,18 @@ func TestOriginsMoveIntoADatabaseAndSurviveItsLoss(t *testing.T) {
 	}
 	b.says(0, "is withdrawn", "publisher", "withdraw", "van")
 	b.stop()
-	if now, _ := os.ReadFile(second.file("store/records.db")); !bytes.Equal(now, embedded) {
-		t.Error("records.db has changed")
+	// Without the database an origin has what it had before the move.
+	back := fleetSite{t, t.TempDir()}
+	if err := os.CopyFS(back.file("store"), os.DirFS(second.file("store"))); err != nil {
+		t.Fatal(err)
 	}
+	back.configure()
+	former := back.start()
+	former.says(0, "720p", "channel", "show", "news")
+	if keys := former.says(0, "studio", "publisher", "list"); strings.Contains(keys, "van") {
+		t.Errorf("records.db has changed:\n%s", keys)
+	}
+	former.stop()
 
 	pg.Stop()
 	a.stop()

@@ -28,7 +28,7 @@ func TestWhatAnOlderWeirHasMarkedIsTracedByItsFormerKey(t *testing.T) {
 		m.asAdmin().await("GET /channels/match", `{"state": "live", "encoder": {"watermark": "on"}}`)
 		url, file := m.view+m.pathOf(ann.Link)+"/live/match/index.m3u8", filepath.Join(m.dir, name)
 		m.until("the channel", func() bool { return strings.Contains(m.text(url), "#EXT-X-STREAM-INF") })
-		if said, err := exec.Command("ffmpeg", "-v", "error", "-i", url, "-map", "0:v:0", "-c", "copy", "-t", "50", file).CombinedOutput(); err != nil {
+		if said, err := exec.Command("ffmpeg", "-v", "error", "-i", url, "-map", "0:v:0", "-c", "copy", "-t", "70", file).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, said)
 		}
 		return file
