@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +53,7 @@ func TestHashesOfViewersTravelSealed(t *testing.T) {
 	for _, is12 := range []bool{false, true} {
 		inFleet(t, nil, func(f *fleet) {
 			var responses, pieces [2]int // in the clear and sealed
+			var hasLeft atomic.Bool      // e02, so that e01 cannot pull its last pages before it sends them
 			notes := func(q *request, response []byte) {
 				f.change(func() {
 					responses[one(!bytes.HasPrefix(response, []byte("{")) && !bytes.Contains(response, []byte("news")))]++
@@ -68,7 +70,9 @@ func TestHashesOfViewersTravelSealed(t *testing.T) {
 				o.ClusterSecrets = func() []string { return secrets }
 				o.Peers = func() (all []cluster.Peer) {
 					for _, p := range peers() {
-						all = append(all, &tap{p, is12, notes})
+						if p.Name() != "e02" || !hasLeft.Load() {
+							all = append(all, &tap{p, is12, notes})
+						}
 					}
 					return all
 				}
@@ -76,6 +80,7 @@ func TestHashesOfViewersTravelSealed(t *testing.T) {
 			f.start("e01")
 			f.start("e02")
 			f.watch(10, 80*time.Second, staying)
+			hasLeft.Store(true)
 			f.stop("e02")
 			time.Sleep(2 * time.Minute)
 			f.report(10, 10, 0)
