@@ -128,7 +128,7 @@ func TestOriginsMoveIntoADatabaseAndSurviveItsLoss(t *testing.T) {
 	}
 	back.configure()
 	former := back.start()
-	former.says(0, "720p", "channel", "show", "news")
+	former.says(0, "720p", "channel", "set", "news")
 	if keys := former.says(0, "studio", "publisher", "list"); strings.Contains(keys, "van") {
 		t.Errorf("records.db has changed:\n%s", keys)
 	}
