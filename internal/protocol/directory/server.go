@@ -60,9 +60,10 @@ func (s *Server) Before(next web.Handler) web.Handler {
 // Withhold returns the response to a client that has not proven that it is an edge. If an edge would miss settings or a
 // fleet's moves, it has [NoAccessField], so that the edge warns.
 func (s *Server) Withhold() *web.Response {
-	resp := web.NewResponse(http.StatusNotFound, nil, "Cache-Control", "no-store")
+	const reason = "only edges get the directory"
+	resp := web.NewResponse(http.StatusNotFound, web.String(reason+"\n"), "Content-Type", "text/plain; charset=utf-8", "Cache-Control", "no-store")
 	if v := s.latest(); v != nil && (v.from.Settings != nil || v.from.Fleet != "") {
-		resp.Header.Add(NoAccessField, "only edges get the directory")
+		resp.Header.Add(NoAccessField, reason)
 	}
 	return resp
 }
